@@ -33,6 +33,7 @@ quorate_test(client_test
           src/batch/batch_call_test.cc src/batch/split_batch_test.cc
           src/calls/attempt_timeouts_test.cc src/calls/direct_call_test.cc src/calls/expiry_call_test.cc
           src/calls/operation_test.cc src/calls/replica_read_test.cc src/calls/retry_policy_test.cc
+          src/calls/retry_budget_test.cc
           src/calls/stale_read_detector_test.cc
           src/routing/known_keyspaces_test.cc src/routing/refresher_test.cc src/routing/router_test.cc
           src/transport/grpc_pipeline_test.cc src/transport/grpc_transport_test.cc

@@ -11,6 +11,7 @@ void AddLoad(const kv::v1::KeyspaceLoad& part, double factor, kv::v1::KeyspaceLo
     to->set_writes(to->writes() + (from.writes() * factor));
   };
   add(part.rates(), sum->mutable_rates());
+  sum->set_shed(sum->shed() + (part.shed() * factor));
   sum->set_failures(sum->failures() + (part.failures() * factor));
   sum->set_keys_withheld(sum->keys_withheld() || part.keys_withheld());
   for (const auto& [micros, rate] : part.read_latencies()) {

@@ -134,7 +134,8 @@ void RaftCore::Tick(MonotonicTime now) {
     return;
   }
   // A replica that cannot write can neither vote for itself nor lead; it must not disturb others.
-  if (MayCampaign() && !disk_.IsStuck(config_.election_timeout_min, clock_.for_waits())) {
+  if (MayCampaign() && !expects_late_messages_ &&
+      !disk_.IsStuck(config_.election_timeout_min, clock_.for_waits())) {
     StartPreVote();
     return;
   }

@@ -87,6 +87,7 @@ class RaftCore {
   [[nodiscard]] const ConfigurationHistory& configurations() const { return configurations_; }
   [[nodiscard]] const RoleState& role_state() const { return role_state_; }
   [[nodiscard]] bool DiskLagsBehind() const;
+  void ExpectLateMessages(bool expected) { expects_late_messages_ = expected; }
   [[nodiscard]] const WaitClock& clock() const { return clock_; }
 
   [[nodiscard]] RaftLog& log() { return log_; }
@@ -207,6 +208,7 @@ class RaftCore {
   ReadQueue reads_;
   UncommittedBytes uncommitted_;
   DiskLag disk_lag_;
+  bool expects_late_messages_ = false;
   LeadershipTransfer transfer_;
 };
 

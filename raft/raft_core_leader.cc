@@ -42,7 +42,8 @@ void RaftCore::TickLeader() {
   disk_lag_.Measure({.here = disk_.persisted(),
                      .elsewhere = replication_.QuorumMatch(configuration(), LogIndex())},
                     clock_.for_waits());
-  if (clock_.for_waits() - heard >= config_.election_timeout_min || DiskLagsBehind()) {
+  const Duration silence_max = config_.election_timeout_min * (expects_late_messages_ ? 4 : 1);
+  if (clock_.for_waits() - heard >= silence_max || DiskLagsBehind()) {
     BecomeFollower(role_state_.term(), ReplicaId());
     return;
   }

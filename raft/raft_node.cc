@@ -60,6 +60,7 @@ void RaftNode::ReportSnapshot(ReplicaId follower, std::optional<LogIndex> instal
 
 void RaftNode::InvalidateLease() { core_->rounds().InvalidateLease(); }
 void RaftNode::EnableLease(bool enabled) { core_->rounds().EnableLease(enabled); }
+void RaftNode::ExpectLateMessages(bool expected) { core_->ExpectLateMessages(expected); }
 std::optional<Lease> RaftNode::CurrentLease(MonotonicTime now) const {
   return core_->CurrentLease(now);
 }

@@ -139,6 +139,9 @@ class RaftNode {
   void InvalidateLease();
   // Overrides RaftConfig::lease_enabled.
   void EnableLease(bool enabled);
+  // While set, a leader waits four times as long for a majority before it steps down, and no
+  // follower campaigns, since messages may lie unread in a queue. Leases stay as they are.
+  void ExpectLateMessages(bool expected);
   // Returns the leader's lease. It is empty if leases are disabled, no entry of this term is
   // applied yet, the lease has expired, or the leader is quiet.
   [[nodiscard]] std::optional<Lease> CurrentLease(MonotonicTime now) const;

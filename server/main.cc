@@ -158,6 +158,7 @@ NodeOptions ToNodeOptions(const KvdOptions& options, const NodeSize& size, Admis
   node.cache_bytes = size.cache_bytes;
   node.write_buffer_bytes = size.write_buffer_bytes;
   node.compaction_jobs = size.compaction_jobs;
+  node.ballast_bytes_max = options.ballast_bytes_max;
   node.replication.log_keep_bytes = options.log_keep_bytes;
   node.replication.log_age_max = options.log_age_max;
   node.replication.log_bytes_max = options.log_bytes_max;
@@ -193,7 +194,7 @@ class Process {
             {.folder = options.audit_dir.empty() ? options.data_dir + "/audit" : options.audit_dir},
             &audit_writer_, runtime_.runtime().metrics.get()),
         reclaimer_("reclaimer", runtime_.runtime().clock),
-        grpc_(size_.grpc_threads, "grpc") {}
+        grpc_(size_.grpc_threads, "grpc", &runtime_.runtime()) {}
   // Stops the loops before destroying the objects that use them, even after a failed start.
   ~Process() {
     if (peers_) {
@@ -504,6 +505,11 @@ Environment ReadEnvironment() {
 
 }  // namespace
 }  // namespace quorate
+
+// jemalloc reads this at the start. By default it returns each block from 8 MiB on to the kernel at
+// once, and the page faults then cost more than copying a large value does.
+extern "C" const char* malloc_conf;
+const char* malloc_conf = "oversize_threshold:0";
 
 int main(int argc, char** argv) {
   // gRPC's locks; Debian's build looks for lock-order cycles at every one and aborts on a finding.

@@ -17,6 +17,7 @@ Node::~Node() {
     parts_->view.Stop();
     parts_->messenger->Stop();
     // End in-flight work while its callers still exist.
+    parts_->window->Stop();
     parts_->watches->Stop();
     parts_->host->Stop();
   }
@@ -69,8 +70,7 @@ absl::Status Node::Start() {
                                                                .loop = options_.reclaimer,
                                                                .data = parts.data.get(),
                                                                .log = parts.log.get(),
-                                                               .env = runtime_.env,
-                                                               .folder = options_.data_dir});
+                                                               .space = parts.space.get()});
   }
   parts.started = true;
   return absl::OkStatus();
@@ -125,7 +125,8 @@ void Node::ComposeReplicas() {
                                     .transport = parts.messenger.get(),
                                     .cluster = parts.meta.get(),
                                     .changes = parts.feed.get(),
-                                    .notes = &parts.write_notes});
+                                    .notes = &parts.write_notes,
+                                    .space = parts.space.get()});
   parts.meta_client =
       std::make_unique<MetaClient>(MetaClient::Parts{.clock = runtime_.clock,
                                                      .host = parts.host.get(),
@@ -144,7 +145,10 @@ void Node::ComposeKeyValue() {
   parts.context_of_loops = parts.context;
   parts.context_of_loops.reads_in_place = false;
   parts.served_on_loops = std::make_unique<NodeKeyValueService>(&parts.context_of_loops);
-  parts.for_nodes = Guarded(parts.guard.get(), parts.served_on_loops.get(), CallOrigin::kNode);
+  parts.window = std::make_unique<AdmissionWindow>(runtime_);
+  parts.admitted_for_nodes = std::make_unique<AdmittedService>(
+      &parts.context, parts.window.get(), parts.served_on_loops.get(), /*forwarded=*/true);
+  parts.for_nodes = Guarded(parts.guard.get(), parts.admitted_for_nodes.get(), CallOrigin::kNode);
   Admission* admission = options_.admission;
   if (admission == nullptr) {
     parts.own_admission = std::make_unique<Admission>(AdmissionLimits());
@@ -179,8 +183,10 @@ void Node::ComposeKeyValue() {
   parts.context.transactions = parts.transactions->runner();
   parts.context_of_loops.transactions = parts.transactions->runner();
   parts.key_value = std::make_unique<ForwardingService>(parts.served_here.get(), forwarding);
+  parts.admitted = std::make_unique<AdmittedService>(&parts.context, parts.window.get(),
+                                                     parts.key_value.get(), /*forwarded=*/false);
   parts.measured = std::make_unique<MeasuredService>(&parts.context, parts.load.get(),
-                                                     parts.key_value.get(), parts.identity.nonce);
+                                                     parts.admitted.get(), parts.identity.nonce);
   parts.guarded_key_value = Guarded(parts.guard.get(), parts.measured.get(), CallOrigin::kClient);
 }
 
@@ -207,7 +213,8 @@ void Node::ComposeServices() {
                                                            .poll_clock = runtime_.clock,
                                                            .quorum = parts.coordinator.get(),
                                                            .data = parts.data.get(),
-                                                           .seed = parts.identity.nonce});
+                                                           .seed = parts.identity.nonce,
+                                                           .window = parts.window.get()});
   parts.requests->ServeRecordsBy(parts.backups->replica_reads());
   parts.copies = std::make_unique<KeyspaceCopies>(
       KeyspaceCopies::Parts{.sender = parts.transactions->sender(),
@@ -216,7 +223,8 @@ void Node::ComposeServices() {
                             .liveness = parts.liveness.get(),
                             .polls = runtime_.workers[0],
                             .poll_clock = runtime_.clock,
-                            .bytes_per_second = options_.replication.snapshot_bytes_per_second});
+                            .bytes_per_second = options_.replication.snapshot_bytes_per_second,
+                            .pressure = runtime_.pressure.get()});
   parts.tasks =
       std::make_unique<TaskMonitor>(TaskMonitor::Parts{.clock = runtime_.clock,
                                                        .control = runtime_.workers[0],
@@ -351,7 +359,8 @@ void Node::ComposeMaintenance() {
       RepairScheduler::Parts{.tools = {.context = &parts.quorum,
                                        .host = parts.host.get(),
                                        .coordinator = parts.coordinator.get(),
-                                       .bytes_per_second = options_.repair.bytes_per_second},
+                                       .bytes_per_second = options_.repair.bytes_per_second,
+                                       .pressure = runtime_.pressure.get()},
                              .view = &parts.view,
                              .metrics = runtime_.metrics.get()},
       options_.repair);
@@ -414,7 +423,9 @@ void Node::ComposeMembership() {
                                                      .meta = parts.meta_client.get(),
                                                      .readiness = parts.readiness.get(),
                                                      .data = parts.data.get(),
-                                                     .authorized_writes = &parts.authorized_writes},
+                                                     .authorized_writes = &parts.authorized_writes,
+                                                     .space = parts.space.get(),
+                                                     .log = parts.writer.get()},
                                    options, parts.identity);
 }
 
@@ -432,6 +443,7 @@ void Node::Stop() {
     parts.reclaimer->Stop();
   }
   parts.view.Stop();
+  parts.window->Stop();
   parts.messenger->Stop();
   parts.watches->Stop();
   RunAndWait(runtime_.workers[0], [&parts] { parts.membership->StopOnLoop(); });

@@ -58,6 +58,8 @@ struct NodeOptions {
   size_t write_buffer_bytes = size_t{64} << 20;
   // How many compactions each of them may run at once.
   size_t compaction_jobs = 1;
+  // See DiskSpace::Options.
+  uint64_t ballast_bytes_max = 0;
   // Applied last to the options of every RocksDB instance. The simulator turns off what would make
   // a write wait for a background job.
   std::function<void(rocksdb::Options&)> adjust_storage;

@@ -28,6 +28,7 @@
 #include "server/service/admin/admin_service.h"
 #include "server/service/admin/task_monitor.h"
 #include "server/service/admission.h"
+#include "server/service/admitted_service.h"
 #include "server/service/copy/keyspace_copies.h"
 #include "server/service/forwarding/forwarding_service.h"
 #include "server/service/forwarding/request_exchange.h"
@@ -54,6 +55,7 @@ struct NodeOptions;
 // Members are in dependency order, so each is destroyed before those that it uses.
 struct NodeParts {
   AuthorizedWrites authorized_writes;  // first, since every in-flight write is registered here
+  std::unique_ptr<DiskSpace> space;
   std::unique_ptr<LogStore> log;
   std::unique_ptr<DataStore> data;
   std::unique_ptr<LogWriter> writer;
@@ -74,6 +76,7 @@ struct NodeParts {
   std::unique_ptr<PeerMessenger> messenger;
   PublishedView view;
   std::unique_ptr<Guard> guard;
+  std::unique_ptr<AdmissionWindow> window;
   std::unique_ptr<StatePublisher> state_publisher;
   std::unique_ptr<Liveness> liveness;
   ServiceContext context;
@@ -107,6 +110,7 @@ struct NodeParts {
   std::unique_ptr<NodeKeyValueService> served_here;
   ServiceContext context_of_loops;
   std::unique_ptr<NodeKeyValueService> served_on_loops;
+  std::unique_ptr<AdmittedService> admitted_for_nodes;
   std::unique_ptr<KeyValueService> for_nodes;
   std::unique_ptr<RequestExchange> requests;
   std::unique_ptr<Transactions> transactions;
@@ -114,6 +118,7 @@ struct NodeParts {
   std::unique_ptr<KeyspaceCopies> copies;
   std::unique_ptr<TaskMonitor> tasks;
   std::unique_ptr<ForwardingService> key_value;
+  std::unique_ptr<AdmittedService> admitted;
   std::unique_ptr<MeasuredService> measured;
   std::unique_ptr<Watches> watches;
   std::unique_ptr<NodeWatchService> watch;

@@ -36,12 +36,16 @@ absl::Status Node::OpenStores() {
                     "and its parent's permissions",
                     options_.data_dir, made.ToString()));
   }
+  parts_->space = std::make_unique<DiskSpace>(
+      runtime_, DiskSpace::Options{.folder = options_.data_dir,
+                                   .ballast_bytes_max = options_.ballast_bytes_max});
   StoreOptions store{.path = options_.data_dir + "/log",
                      .env = runtime_.env,
                      .cache_bytes = kLogCacheBytes,
                      .write_buffer_bytes = options_.write_buffer_bytes,
                      .compaction_jobs = options_.compaction_jobs,
-                     .adjust = options_.adjust_storage};
+                     .adjust = options_.adjust_storage,
+                     .space = parts_->space.get()};
   auto log = LogStore::Open(store);
   if (!log.ok()) {
     return log.status();
@@ -54,6 +58,7 @@ absl::Status Node::OpenStores() {
     return data.status();
   }
   parts_->data = *std::move(data);
+  parts_->space->Start(parts_->log->rocks(), parts_->data->rocks());
   return absl::OkStatus();
 }
 

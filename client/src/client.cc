@@ -221,6 +221,10 @@ DrainNodeResult Client::RemoveNode(uint64_t node_id, const AdminOptions& options
   return Blocking<DrainNodeResult>(*this, &ClientCore::RemoveNode, node_id, options);
 }
 
+DrainNodeResult Client::DrainLeaders(uint64_t node_id, bool undo, const AdminOptions& options) {
+  return Blocking<DrainNodeResult>(*this, &ClientCore::DrainLeaders, node_id, undo, options);
+}
+
 DrainNodeResult Client::DrainNode(uint64_t node_id, bool undo, const AdminOptions& options) {
   return Blocking<DrainNodeResult>(*this, &ClientCore::DrainNode, node_id, undo, options);
 }

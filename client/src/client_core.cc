@@ -158,6 +158,7 @@ void StartPut(std::shared_ptr<CoreParts> parts, OperationSpec spec, std::string_
 void StartDelete(std::shared_ptr<CoreParts> parts, OperationSpec spec, const WriteOptions& options,
                  Handler<WriteResult> handler) {
   auto request = WriteRequestOf<kv::v1::DeleteRequest>(spec, options);
+  spec.urgent = request.has_condition();
   request.set_context(options.context);
   StartCall(std::move(parts), std::move(spec), std::move(request),
             [handler = std::move(handler)](const OperationResult& ended,
@@ -171,6 +172,7 @@ void StartDelete(std::shared_ptr<CoreParts> parts, OperationSpec spec, const Wri
 void StartTouch(std::shared_ptr<CoreParts> parts, OperationSpec spec, const WriteOptions& options,
                 Handler<WriteResult> handler) {
   auto request = WriteRequestOf<kv::v1::TouchRequest>(spec, options);
+  spec.urgent = request.has_condition();
   SetTtl(options.ttl, &request);
   StartCall(std::move(parts), std::move(spec), std::move(request),
             [handler = std::move(handler)](const OperationResult& ended,

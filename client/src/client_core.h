@@ -130,6 +130,8 @@ class ClientCore {
                      Handler<MovePartitionResult> handler);
   void RecoverPartition(const PartitionRecovery& recovery, const AdminOptions& options,
                         Handler<RecoverPartitionResult> handler);
+  void DrainLeaders(uint64_t node_id, bool undo, const AdminOptions& options,
+                    Handler<DrainNodeResult> handler);
   void DrainNode(uint64_t node_id, bool undo, const AdminOptions& options,
                  Handler<DrainNodeResult> handler);
 

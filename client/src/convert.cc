@@ -90,7 +90,8 @@ Node NodeOf(const kv::v1::Node& node) {
           .weight = node.weight(),
           .drained = node.drained(),
           .removed = node.removed(),
-          .feature_level = node.feature_level()};
+          .feature_level = node.feature_level(),
+          .leaders_drained = node.leaders_drained()};
 }
 
 Partition PartitionOf(const kv::v1::PartitionPlacement& placement) {
@@ -187,6 +188,10 @@ NodeStatus NodeStatusOf(const kv::v1::GetNodeStatusResponse& status) {
   out.disk_free_bytes = status.disk_free_bytes();
   // Nodes up to 0.2.0 lack these two fields.
   out.failures_total = status.has_failures_total() ? status.failures_total() : out.errors_total;
+  out.disk_full = status.disk_full();
+  out.disk_exhausted = status.disk_exhausted();
+  out.slow_reason = status.slow_reason();
+  out.overloaded_queue = status.overloaded_queue();
   out.store_failed = status.has_store_failed()
                          ? status.store_failed()
                          : out.not_ready_reason.starts_with("the store failed");

@@ -330,8 +330,28 @@ groups:
             {{ $labels.instance }} has {{ $value | humanize1024 }}B left for its data, or fills up
             within 12 hours
           action: >-
-            Free some space now. A node with a full disk takes no writes until it is restarted with
-            free space.
+            Free some space now. A node with a full disk takes no new values.
+      - alert: QuorateDiskFull
+        expr: quorate_disk_level >= 2
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} refuses new values for lack of disk space"
+          action: Delete keys, drop and purge a keyspace, or add nodes or disk space.
+      - alert: QuorateNodeSlow
+        expr: quorate_node_slow == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} is much slower than the others, and has given up its leaders"
+          action: Run kvctl health, which names the cause. Check the machine's disk and its other programs.
+      - alert: QuorateKeyspaceHeldBack
+        expr: sum by (keyspace) (rate(quorate_admission_refused_total{work="small"}[5m])) > 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Keyspace {{ $labels.keyspace }} sends more than the nodes can serve"
+          action: Send less or add nodes. The metric quorate_overloaded names the queue that is behind.
       - alert: QuorateStoreWritesStopped
         expr: quorate_rocksdb_write_stopped == 1
         for: 1m

@@ -42,8 +42,14 @@ Membership::Membership(const Runtime& runtime, const Parts& parts, const Members
                               .messenger = parts.messenger,
                               .addresses = parts.addresses,
                               .meta = parts.meta}),
-      gauge_(runtime, {.host = parts.host, .view = parts.view, .liveness = parts.liveness},
+      gauge_(runtime,
+             {.host = parts.host,
+              .view = parts.view,
+              .liveness = parts.liveness,
+              .space = parts.space},
              DiskOf(parts.data, options.data_dir)),
+      load_(runtime,
+            {.host = parts.host, .view = parts.view, .liveness = parts.liveness, .log = parts.log}),
       state_gossip_(runtime,
                     {.own = &own_,
                      .messenger = parts.messenger,
@@ -53,7 +59,8 @@ Membership::Membership(const Runtime& runtime, const Parts& parts, const Members
                      .readiness = parts.readiness,
                      .liveness = parts.liveness,
                      .publisher = parts.publisher,
-                     .authorized_writes = parts.authorized_writes},
+                     .authorized_writes = parts.authorized_writes,
+                     .load = load_.report()},
                     options.timing),
       quiescence_gossip_(runtime, parts.messenger, parts.host, options.timing),
       rollback_probe_({.own = &own_,
@@ -126,6 +133,7 @@ void Membership::Tick() {
       quotas_.Tick(*view);
     }
     gauge_.Tick();
+    load_.Tick();
     state_gossip_.SendHeartbeats(view.get(), addresses);
     if (view == nullptr) {
       state_gossip_.PullFromAll(addresses);
@@ -197,6 +205,7 @@ void Membership::OnHeartbeat(const Envelope& envelope, const ClusterView* view) 
   // This comes first: the handlers below ask MetaClient whether the sender has diverged.
   parts_.meta->OnHeartbeat(envelope, parts_.publisher->RefusalOf(mark));
   gauge_.OnHeartbeat(envelope);
+  load_.OnHeartbeat(envelope);
   placement_controller_.OnHeartbeat(envelope);
   quiescence_gossip_.OnHeartbeat(envelope);
   state_gossip_.OnHeartbeat(envelope, view);

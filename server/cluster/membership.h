@@ -11,6 +11,7 @@
 #include "internal/v1/cluster_state.pb.h"
 #include "internal/v1/peer.pb.h"
 #include "server/cluster/controllers/disk_gauge.h"
+#include "server/cluster/controllers/load_gauge.h"
 #include "server/cluster/controllers/placement_controller.h"
 #include "server/cluster/controllers/quota_controller.h"
 #include "server/cluster/gossip/cluster_state_gossip.h"
@@ -68,10 +69,15 @@ class Membership : public EnvelopeReceiver, public ReplicaListener, public ViewL
     const Readiness* readiness;
     const DataStore* data = nullptr;                // if null, the disk is not measured
     AuthorizedWrites* authorized_writes = nullptr;  // if null, no access epoch is reported
+    DiskSpace* space = nullptr;                     // if null, the disk always has room
+    LogWriter* log = nullptr;                       // if null, a slow disk is not probed
   };
 
   Membership(const Runtime& runtime, const Parts& parts, const MembershipOptions& options,
              const NodeIdentity& identity);
+
+  // Any thread.
+  [[nodiscard]] LoadGauge::Description DescribeLoad() const { return load_.Describe(); }
 
   // Resumes from the stored state `cached`, whose epoch is 0 if there is none. Runs on the caller's
   // thread, and must precede the messenger's start. `listener` receives each state after it has
@@ -131,6 +137,7 @@ class Membership : public EnvelopeReceiver, public ReplicaListener, public ViewL
   JoinClient join_client_;
   JoinHandler join_handler_;
   DiskGauge gauge_;
+  LoadGauge load_;
   ClusterStateGossip state_gossip_;
   QuiescenceGossip quiescence_gossip_;
   RollbackProbe rollback_probe_;

@@ -222,6 +222,12 @@ std::vector<OptionSpec> LimitOptions() {
        [](const auto& value, auto* options) {
          return SetBytes(value, 0, kBytesMax, &options->memory_limit_bytes.emplace());
        }},
+      {"ballast-bytes-max", "SIZE", "1GiB",
+       "Hold 1 to 3 % of the disk in reserve, up to this size, in case another program fills it. 0 "
+       "holds none.",
+       [](const auto& value, auto* options) {
+         return SetBytes(value, 0, kBytesMax, &options->ballast_bytes_max);
+       }},
       {"connections-max", "N", "10000",
        "Maximum number of client connections. A low limit on open files reduces it.",
        [](const auto& value, auto* options) {

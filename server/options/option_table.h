@@ -34,6 +34,7 @@ struct KvdOptions {
   std::vector<std::string> join;
   std::string zone;
   uint32_t weight = 1;
+  uint64_t ballast_bytes_max = uint64_t{1} << 30;
   // Unset, these follow the machine (node_size.h).
   std::optional<size_t> cores;
   std::optional<size_t> cache_bytes;

@@ -394,6 +394,12 @@ void Coordinator::ReadPage(const QuorumPartition& partition, PageQuery query,
 
 void Coordinator::Write(QuorumPartition partition, QuorumValue value, MonotonicTime deadline,
                         Callback<QuorumWrite> done) {
+  if (absl::Status room =
+          value.deleted ? absl::OkStatus() : CheckOwnersHaveRoom(*context_, partition);
+      !room.ok()) {
+    done(std::move(room));
+    return;
+  }
   RequestSampler* const sampler = context_->sampler;
   partition.sample =
       sampler == nullptr ? 0 : sampler->DrawWrite(partition.keyspace, partition.group);

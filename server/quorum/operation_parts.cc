@@ -1,5 +1,6 @@
 #include "server/quorum/operation_parts.h"
 #include "server/quorum/owner_client.h"
+#include "server/replication/no_space.h"
 
 #include <algorithm>
 #include <utility>
@@ -43,6 +44,21 @@ internal::v1::OwnerRequest MergeOf(const QuorumValue& value, const Version& vers
   }
   merge.set_version(version.ToBytes());
   return request;
+}
+
+absl::Status CheckOwnersHaveRoom(const QuorumContext& context, const QuorumPartition& partition) {
+  const OwnerClient& nodes = *context.owners;
+  const auto full = std::ranges::find_if(partition.owners, [&](const auto& each) {
+    return nodes.IsFull(each.node) && nodes.SeemsAlive(each.node);
+  });
+  // A stand-in replaces only a dead owner. For a full one it would keep its hints for good.
+  if (full == partition.owners.end() ||
+      QuorumPartition::CountLeast(partition.owners, [&](const QuorumPartition::Owner& each) {
+        return nodes.SeemsAlive(each.node) ? !nodes.IsFull(each.node) : partition.sloppy;
+      }) >= partition.write_quorum) {
+    return absl::OkStatus();
+  }
+  return NoSpaceError(full->node, nodes.DiskOf(full->node).lasting);
 }
 
 }  // namespace quorate

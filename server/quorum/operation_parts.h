@@ -49,6 +49,10 @@ struct QuorumWrite {
 [[nodiscard]] bool Renew(const QuorumContext& context, QuorumPartition* partition);
 [[nodiscard]] internal::v1::OwnerRequest MergeOf(const QuorumValue& value, const Version& version);
 
+// Returns an error if full disks leave too few owners for a write of a value.
+[[nodiscard]] absl::Status CheckOwnersHaveRoom(const QuorumContext& context,
+                                               const QuorumPartition& partition);
+
 }  // namespace quorate
 
 #endif  // SERVER_QUORUM_OPERATION_PARTS_H_

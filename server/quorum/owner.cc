@@ -41,6 +41,7 @@ OwnerAnswer RefusalOf(const absl::Status& status) {
   const auto detail = DetailOf(status);
   // An error without an outcome may have come after the write was logged.
   answer.set_unknown(!detail || detail->outcome() != kv::v1::OUTCOME_NOT_DONE);
+  answer.set_out(detail && detail->reason() == kv::v1::REASON_QUOTA_EXCEEDED);  // its disk is full
   answer.set_starting(detail && absl::IsUnavailable(status) && !IsOutOfService(status));
   return answer;
 }

@@ -8,6 +8,7 @@
 #include "internal/v1/peer.pb.h"
 #include "server/quorum/quorum_partition.h"
 #include "server/replication/replica_answers.h"
+#include "server/runtime/disk_state.h"
 #include "server/runtime/runtime.h"
 
 namespace quorate {
@@ -28,6 +29,9 @@ class OwnerClient {
 
   // This node always counts as alive.
   [[nodiscard]] virtual bool SeemsAlive(NodeId node) const = 0;
+  // Returns what the node has last reported of its disk.
+  [[nodiscard]] virtual DiskState DiskOf(NodeId /*node*/) const { return {}; }
+  [[nodiscard]] bool IsFull(NodeId node) const { return DiskOf(node).level >= DiskLevel::kFull; }
   // Returns the partition with a newer placement, which an operation must adopt because owners
   // refuse older ones. Returns nullopt if this node knows none, or the partition is gone.
   [[nodiscard]] virtual std::optional<QuorumPartition> Renewed(

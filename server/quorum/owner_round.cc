@@ -257,7 +257,8 @@ bool OwnerRound::MustWait(size_t index) const {
   // owner that refused the stamp has checked it.
   return std::any_of(replies_.begin(), replies_.end(), [this](const OwnerReply& reply) {
     return reply.owner.node != partition_.self &&
-           (options_.needed > 1 || reply.out || (IsReached(reply.owner) && !reply.unfit));
+           (options_.needed > 1 || (!context_->owners->IsFull(reply.owner.node) &&
+                                    (reply.out || (IsReached(reply.owner) && !reply.unfit))));
   });
 }
 

@@ -21,6 +21,8 @@ bool PlacedOwners::SeemsAlive(NodeId node) const {
   return liveness_->SeemsAlive(node) && !liveness_->DiskOf(node).failed;
 }
 
+DiskState PlacedOwners::DiskOf(NodeId node) const { return liveness_->DiskOf(node).state; }
+
 std::optional<QuorumPartition> PlacedOwners::Renewed(const QuorumPartition& partition) const {
   return RenewedIn(*view_->Get(), partition);
 }

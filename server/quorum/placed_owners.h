@@ -23,6 +23,7 @@ class PlacedOwners final : public OwnerClient {
   void AskPage(const QuorumPartition& partition, const QuorumPartition::Owner& owner,
                const PageQuery& query, MonotonicTime until, Callback<PageAnswer> done) override;
   [[nodiscard]] bool SeemsAlive(NodeId node) const override;
+  [[nodiscard]] DiskState DiskOf(NodeId node) const override;
   [[nodiscard]] std::optional<QuorumPartition> Renewed(
       const QuorumPartition& partition) const override;
   [[nodiscard]] std::vector<NodeId> StandIns(const QuorumPartition& partition) const override;

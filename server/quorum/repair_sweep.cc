@@ -68,7 +68,7 @@ Coroutine<> RepairSweep::Run() {
     CO_TRY(ForEachIndex(keys.size(), kRepairsMax, [&](size_t i) { return RepairKey(keys[i]); }));
     query.begin = answer.next().empty() ? range.next : answer.next();
     if (query.begin.empty()) {
-      co_return absl::OkStatus();
+      co_return skipped_;
     }
     co_await SleepUntil(rate_.free_at());
   }
@@ -97,11 +97,19 @@ Coroutine<std::string> RepairSweep::CompareDigests() {
 }
 
 Coroutine<> RepairSweep::RepairKey(std::string key) {
-  CO_ASSIGN(const QuorumRead read, Await<QuorumRead>([&](auto done) {
-              tools_.coordinator->Read(pair_, std::move(key), Deadline(), std::move(done));
-            }));
+  const absl::StatusOr<QuorumRead> read = co_await Await<QuorumRead>([&](auto done) {
+    tools_.coordinator->Read(pair_, std::move(key), Deadline(), std::move(done));
+  });
+  if (!read.ok()) {
+    // A full owner refuses values, but needs the tombstones that follow them to free space.
+    const OwnerClient& nodes = *tools_.context->owners;
+    skipped_.Update(read.status());
+    co_return nodes.IsFull(pair_.owners[0].node) || nodes.IsFull(pair_.owners[1].node)
+        ? absl::OkStatus()
+        : read.status();
+  }
   ++result_.keys;
-  Spend(read.value.size());
+  Spend(read->value.size());
   co_return absl::OkStatus();
 }
 
@@ -128,7 +136,8 @@ MonotonicTime RepairSweep::Deadline() const {
 
 void RepairSweep::Spend(uint64_t bytes) {
   result_.bytes += bytes;
-  rate_.Spend(bytes, tools_.context->clock->Now());
+  rate_.Spend(bytes * (tools_.pressure == nullptr ? 1 : tools_.pressure->bulk_slowdown()),
+              tools_.context->clock->Now());
 }
 
 uint32_t RepairSweep::percent() const {

@@ -31,7 +31,8 @@ class RepairSweep {
     const QuorumContext* context = nullptr;
     ReplicaHost* host = nullptr;
     Coordinator* coordinator = nullptr;
-    uint64_t bytes_per_second = 0;  // the approximate budget for sending and receiving
+    uint64_t bytes_per_second = 0;       // the approximate budget for sending and receiving
+    const Pressure* pressure = nullptr;  // if set, it lowers that budget
   };
   struct Result {
     bool equal = false;     // nothing differed, apart from writes in flight
@@ -66,6 +67,7 @@ class RepairSweep {
   const QuorumPartition pair_;
   const std::shared_ptr<DigestTracker> tracker_;
   Result result_;
+  absl::Status skipped_;  // why some key was not repaired, although the sweep went on
   ByteRate rate_;         // counts requests and answers
   uint64_t records_ = 0;  // in the local replica
   uint64_t scanned_ = 0;

@@ -45,6 +45,7 @@ quorate_library(quorate_replication
     raft_groups/expiry_schedule.cc
     raft_groups/group.cc
     raft_groups/group_locks.cc
+    raft_groups/group_space.cc
     raft_groups/group_publisher.cc
     raft_groups/group_times.cc
     raft_groups/host.cc
@@ -63,6 +64,7 @@ quorate_library(quorate_replication
     raft_groups/snapshot_installer.cc
     raft_groups/status_query.cc
     raft_groups/worker.cc
+    raft_groups/worker_groups.cc
     raft_groups/worker_snapshots.cc
     raft_groups/group_status.cc
   DEPENDS quorate_raft quorate_storage quorate_placement quorate_runtime quorate_errors

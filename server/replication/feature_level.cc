@@ -52,6 +52,9 @@ bool CameWithBackups(const ClusterCommand& command) {
 }
 
 uint32_t LevelWithoutSettings(const ClusterCommand& command) {
+  if (command.set_node_state().has_leaders_drained()) {
+    return kLeaderDrainFrom;
+  }
   if (command.has_copy_step()) {
     return kCopiesFrom;
   }

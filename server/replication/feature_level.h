@@ -49,6 +49,8 @@ inline constexpr uint32_t kCopiesFrom = 20;
 inline constexpr uint32_t kSamplingFrom = 21;
 // From this level, evicted request ids from the future concern only their client (clients_ahead.h).
 inline constexpr uint32_t kClientsAheadFrom = 22;
+// From this level, a node can be drained of its leaders alone.
+inline constexpr uint32_t kLeaderDrainFrom = 22;
 
 // Returns the lowest level that can apply the command.
 [[nodiscard]] uint32_t FeatureLevelOf(const internal::v1::Command& command);

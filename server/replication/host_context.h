@@ -24,6 +24,7 @@
 #include "server/replication/transaction_directory.h"
 #include "server/runtime/log.h"
 #include "server/runtime/runtime.h"
+#include "server/storage/disk_space.h"
 
 namespace quorate {
 
@@ -44,6 +45,7 @@ struct HostContext {
         cluster(parts.cluster),
         changes(parts.changes),
         notes(parts.notes),
+        space(parts.space),
         metrics(*runtime.metrics),
         peer_messages_dropped(runtime.metrics->GetCounter(
             {.name = "quorate_peer_messages_dropped_total",
@@ -98,6 +100,7 @@ struct HostContext {
   ClusterApplier* const cluster;
   ChangeFeed* const changes;
   WriteNotes* const notes;
+  DiskSpace* const space;
   // Constant from the first SetReplicas on; called by several loops at once.
   std::vector<ReplicaListener*> listeners;
   HostMetrics metrics;
@@ -122,6 +125,7 @@ struct HostContext {
   absl::Status poison ABSL_GUARDED_BY(poison_mutex);
   // Counts the replicas that are still starting, or still catching up after a power loss.
   std::atomic<size_t> starting{0};
+  std::atomic<size_t> replicas{1};  // how many share DiskSpace::KeptLogBytesMax
   std::atomic<bool> flush_under_way{false};
   Counter& peer_messages_dropped;
   // The total size of all live WriteRequests.

@@ -18,6 +18,7 @@
 #include "kv/v1/key_value.pb.h"
 #include "server/replication/cluster_applier.h"
 #include "server/replication/feature_level.h"
+#include "server/replication/impaired_nodes.h"
 #include "server/replication/quiet_group.h"
 #include "server/replication/replica_answers.h"
 #include "server/replication/replica_health.h"
@@ -39,6 +40,7 @@ class RaftNode;
 
 class ChangeFeed;
 class DataStore;
+class DiskSpace;
 class LogStore;
 class LogWriter;
 class ReplicaListener;
@@ -63,6 +65,7 @@ class ReplicaHost {
     ClusterApplier* cluster;        // may be null on nodes without a meta replica
     ChangeFeed* changes = nullptr;  // null: nobody watches
     WriteNotes* notes = nullptr;    // null: no write is sampled
+    DiskSpace* space = nullptr;     // null: everything fits
   };
 
   struct Options {
@@ -131,6 +134,8 @@ class ReplicaHost {
   // Sets the level that all nodes support; it starts at this node's own. Commands that need a
   // higher one fail with NOT_AVAILABLE_YET, except on quorum owners.
   virtual void SetFeatureLevel(uint32_t level) = 0;
+  // Makes leaders leave these nodes, and refuse values that too few replicas have room for.
+  virtual void SetImpaired(ImpairedNodes nodes) = 0;
   // Prepares for shutdown by transferring each group led here to the voter that can take over
   // soonest. It calls `done`, on any thread, when every transfer has finished or has used up an
   // election timeout, or when the host stops. Groups with one voter are skipped.

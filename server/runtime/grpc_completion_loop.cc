@@ -3,6 +3,7 @@
 #include <grpc/grpc.h>
 #include <grpc/support/time.h>
 #include <pthread.h>
+#include <sys/resource.h>
 
 #include <algorithm>
 #include <chrono>
@@ -17,6 +18,65 @@ namespace quorate {
 namespace {
 
 constexpr size_t kEventsTogether = 64;
+
+// Measures how long a thread has not slept. gRPC does not tell how long a message lay in its
+// socket, but none has lain there for longer than that.
+class BusyTime {
+ public:
+  explicit BusyTime(const Runtime* runtime) : runtime_(runtime) {}
+
+  void BeforeWait() {
+    if (runtime_ == nullptr) {
+      return;
+    }
+    wait_began_ = runtime_->clock->Now();
+    runtime_->pressure->RecordPass(std::min(busy_since_, wait_began_),
+                                   std::min(pass_began_, wait_began_), wait_began_);
+    if (wait_began_ - usage_at_ > kPrecision) {
+      usage_ = Usage::Now();
+      usage_at_ = wait_began_;
+    }
+  }
+  void AfterWait() {
+    if (runtime_ == nullptr) {
+      return;
+    }
+    pass_began_ = runtime_->clock->Now();
+    if (usage_at_ != wait_began_ && pass_began_ - wait_began_ <= kPrecision) {
+      return;
+    }
+    // gRPC reads the sockets during the wait, which takes long for large messages.
+    const Usage usage = Usage::Now();
+    pass_began_ =
+        std::max(wait_began_, pass_began_ - (usage.processor_time - usage_.processor_time));
+    busy_since_ = usage.sleeps != usage_.sleeps ? pass_began_ : busy_since_;
+  }
+
+ private:
+  struct Usage {
+    static Usage Now() {
+      rusage own{};
+      getrusage(RUSAGE_THREAD, &own);
+      return {
+          .sleeps = own.ru_nvcsw,
+          .processor_time = std::chrono::seconds(own.ru_utime.tv_sec + own.ru_stime.tv_sec) +
+                            std::chrono::microseconds(own.ru_utime.tv_usec + own.ru_stime.tv_usec)};
+    }
+
+    int64_t sleeps = 0;
+    Duration processor_time{0};
+  };
+
+  // Shorter times are not worth a system call.
+  static constexpr Duration kPrecision = std::chrono::microseconds(500);
+
+  const Runtime* const runtime_;
+  MonotonicTime busy_since_ = MonotonicTime::max();
+  MonotonicTime pass_began_ = MonotonicTime::max();
+  MonotonicTime wait_began_;
+  Usage usage_;
+  MonotonicTime usage_at_;
+};
 
 // The queue that the server being built on this thread joins.
 thread_local grpc_completion_queue* joined_queue = nullptr;
@@ -49,18 +109,20 @@ struct GrpcCompletionLoop::Joined {
   GrpcUnknownMethods unknown_methods;
 };
 
-GrpcCompletionLoop::GrpcCompletionLoop(size_t threads, const std::string& name)
-    : GrpcCompletionLoop(MakeQueue(), /*shared=*/true, threads, name) {}
+GrpcCompletionLoop::GrpcCompletionLoop(size_t threads, const std::string& name,
+                                       const Runtime* runtime)
+    : GrpcCompletionLoop(MakeQueue(), /*shared=*/true, threads, name, runtime) {}
 
 GrpcCompletionLoop::GrpcCompletionLoop(grpc::ServerBuilder& builder, size_t threads,
                                        const std::string& name)
-    : GrpcCompletionLoop(builder.AddCompletionQueue(), /*shared=*/false, threads, name) {}
+    : GrpcCompletionLoop(builder.AddCompletionQueue(), /*shared=*/false, threads, name, nullptr) {}
 
 GrpcCompletionLoop::GrpcCompletionLoop(std::unique_ptr<grpc::ServerCompletionQueue> queue,
-                                       bool shared, size_t threads, const std::string& name)
+                                       bool shared, size_t threads, const std::string& name,
+                                       const Runtime* runtime)
     : queue_(std::move(queue)), shared_(shared) {
   for (size_t i = 0; i < std::max<size_t>(threads, 1); ++i) {
-    threads_.emplace_back([this, name] { Run(name); });
+    threads_.emplace_back([this, name, runtime] { Run(name, runtime); });
   }
 }
 
@@ -106,22 +168,28 @@ void GrpcCompletionLoop::Stop() {
   joined_.clear();
 }
 
-void GrpcCompletionLoop::Run(const std::string& name) {
+void GrpcCompletionLoop::Run(const std::string& name, const Runtime* runtime) {
   pthread_setname_np(pthread_self(), name.substr(0, 15).c_str());
   void* tag = nullptr;
   bool ok = false;
-  while (queue_->Next(&tag, &ok)) {
-    // Handle all ready events before the visits, so that their tasks run in one turn.
-    const LentThread lent;
-    // Gives one frame per peer. It holds responses back, so it ends before visits, which may block.
-    const Burst burst;
-    size_t events = 0;
-    do {
-      static_cast<GrpcTag*>(tag)->Proceed(ok);
-    } while (++events < kEventsTogether &&
-             queue_->AsyncNext(&tag, &ok, gpr_inf_past(GPR_CLOCK_MONOTONIC)) ==
-                 grpc::CompletionQueue::GOT_EVENT);
+  BusyTime busy(runtime);
+  for (busy.BeforeWait(); queue_->Next(&tag, &ok); busy.BeforeWait()) {
+    busy.AfterWait();
+    RunPass(tag, ok);
   }
+}
+
+void GrpcCompletionLoop::RunPass(void* tag, bool ok) {
+  // Handle all ready events before the visits, so that their tasks run in one turn.
+  const LentThread lent;
+  // Gives one frame per peer. It holds responses back, so it ends before visits, which may block.
+  const Burst burst;
+  size_t events = 0;
+  do {
+    static_cast<GrpcTag*>(tag)->Proceed(ok);
+  } while (++events < kEventsTogether &&
+           queue_->AsyncNext(&tag, &ok, gpr_inf_past(GPR_CLOCK_MONOTONIC)) ==
+               grpc::CompletionQueue::GOT_EVENT);
 }
 
 GrpcWork::~GrpcWork() {

@@ -40,8 +40,9 @@ class GrpcWork;
 class GrpcCompletionLoop {
  public:
   // Creates a loop that any number of servers and channels can share. gRPC aborts if the process
-  // has already created a gRPC server, or sets gRPC's global callbacks elsewhere.
-  GrpcCompletionLoop(size_t threads, const std::string& name);
+  // has already created a gRPC server, or sets gRPC's global callbacks elsewhere. It reports its
+  // delays to `runtime`, if given, which must outlive it.
+  GrpcCompletionLoop(size_t threads, const std::string& name, const Runtime* runtime = nullptr);
   // Creates a loop for the one server that `builder` will build.
   GrpcCompletionLoop(grpc::ServerBuilder& builder, size_t threads, const std::string& name);
   // Calls Stop.
@@ -65,8 +66,10 @@ class GrpcCompletionLoop {
   struct Joined;
 
   GrpcCompletionLoop(std::unique_ptr<grpc::ServerCompletionQueue> queue, bool shared,
-                     size_t threads, const std::string& name);
-  void Run(const std::string& name);
+                     size_t threads, const std::string& name, const Runtime* runtime);
+  void Run(const std::string& name, const Runtime* runtime);
+  // Handles this event and others that are ready.
+  void RunPass(void* tag, bool ok);
 
   std::unique_ptr<grpc::ServerCompletionQueue> queue_;
   const bool shared_;

@@ -60,6 +60,35 @@ std::shared_ptr<grpc::Channel> MakeChannel(const std::string& address, PeerConne
   return dial.ChannelTo(address, arguments);
 }
 
+// Returns an encoded Frame. gRPC sends large envelopes from their own memory.
+grpc::ByteBuffer EncodeFrame(std::vector<std::string> envelopes) {
+  constexpr size_t kCopiedBytesMax = size_t{4} << 10;
+  constexpr char kTag = internal::v1::Frame::kEnvelopesFieldNumber << 3 | 2;  // length-delimited
+  std::vector<grpc::Slice> slices;
+  std::string copied;
+  for (std::string& envelope : envelopes) {
+    copied += kTag;
+    size_t length = envelope.size();
+    for (; length >= 0x80; length >>= 7) {
+      copied += static_cast<char>(length | 0x80);
+    }
+    copied += static_cast<char>(length);
+    if (envelope.size() <= kCopiedBytesMax) {
+      copied += envelope;
+      continue;
+    }
+    slices.emplace_back(std::exchange(copied, {}));
+    auto* const owned = new std::string(std::move(envelope));
+    slices.emplace_back(
+        owned->data(), owned->size(), [](void* sent) { delete static_cast<std::string*>(sent); },
+        owned);
+  }
+  if (!copied.empty()) {
+    slices.emplace_back(copied);
+  }
+  return {slices.data(), slices.size()};
+}
+
 // Returns an open call's remote address as a target for another channel; empty if unknown.
 std::string TargetReachedBy(const grpc::ClientContext& context) {
   const std::string peer = context.peer();
@@ -160,12 +189,12 @@ void PeerSendStream::DropQueue() {
   queue_bytes_ = 0;
 }
 
-internal::v1::Frame PeerSendStream::TakeFrame() {
-  internal::v1::Frame frame;
+std::vector<std::string> PeerSendStream::TakeFrame() {
+  std::vector<std::string> frame;
   size_t bytes = 0;
   while (!queue_.empty() && (bytes == 0 || bytes + queue_.front().size() <= options_.frame_bytes)) {
     bytes += queue_.front().size();
-    frame.add_envelopes(std::move(queue_.front()));
+    frame.push_back(std::move(queue_.front()));
     queue_.pop_front();
   }
   queue_bytes_ -= bytes;
@@ -175,7 +204,7 @@ internal::v1::Frame PeerSendStream::TakeFrame() {
 void PeerSendStream::Step() {
   std::shared_ptr<PeerSendStream> self;
   std::shared_ptr<Call> call;
-  internal::v1::Frame frame;
+  std::vector<std::string> frame;
   bool start = false;
   {
     MutexLock lock(&mutex_);
@@ -204,9 +233,8 @@ void PeerSendStream::Step() {
   }
   phase_ = Phase::kWriting;
   counters_->frames_sent.fetch_add(1, std::memory_order_relaxed);
-  counters_->envelopes_sent.fetch_add(static_cast<uint64_t>(frame.envelopes_size()),
-                                      std::memory_order_relaxed);
-  call->writer->Write(frame, this);
+  counters_->envelopes_sent.fetch_add(frame.size(), std::memory_order_relaxed);
+  call->writer->Write(EncodeFrame(std::move(frame)), this);
 }
 
 void PeerSendStream::StartCall() {
@@ -218,14 +246,17 @@ void PeerSendStream::StartCall() {
     needs_new_channel = std::exchange(needs_new_channel_, false);
     target = control_state_.target.empty() ? address_ : control_state_.target;
   }
-  if (needs_new_channel || stub_ == nullptr || keys != keys_ || target != target_) {
+  if (needs_new_channel || channel_ == nullptr || keys != keys_ || target != target_) {
     keys_ = std::move(keys);
     target_ = std::move(target);
-    stub_ = internal::v1::Peer::NewStub(MakeChannel(target_, connection_, options_, keys_.get()));
+    channel_ = MakeChannel(target_, connection_, options_, keys_.get());
   }
   auto call = std::make_shared<Call>();
   call->opened = clock_->Now();
-  call->writer = stub_->PrepareAsyncDeliver(&call->context, &call->end, work_->queue());
+  call->writer.reset(grpc::internal::ClientAsyncWriterFactory<grpc::ByteBuffer>::Create(
+      channel_.get(), work_->queue(),
+      {"/internal.v1.Peer/Deliver", grpc::internal::RpcMethod::CLIENT_STREAMING}, &call->context,
+      &call->end, /*start=*/false, nullptr));
   {
     MutexLock lock(&mutex_);
     call_ = call;

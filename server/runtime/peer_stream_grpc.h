@@ -15,6 +15,7 @@
 #include <optional>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "common/mutex.h"
 #include "common/tls/connection_probes.h"
@@ -88,7 +89,7 @@ class PeerSendStream final : public GrpcTag, public std::enable_shared_from_this
     grpc::ClientContext context;
     internal::v1::DeliverEnd end;
     grpc::Status status;
-    std::unique_ptr<grpc::ClientAsyncWriter<internal::v1::Frame>> writer;
+    std::unique_ptr<grpc::ClientAsyncWriter<grpc::ByteBuffer>> writer;
     MonotonicTime opened;
   };
 
@@ -98,7 +99,7 @@ class PeerSendStream final : public GrpcTag, public std::enable_shared_from_this
   void StartCall() ABSL_LOCKS_EXCLUDED(mutex_);
   void LogConnectFailure();
   void CallEnded() ABSL_LOCKS_EXCLUDED(mutex_);
-  internal::v1::Frame TakeFrame() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  std::vector<std::string> TakeFrame() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void DropQueue() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
   const std::string address_;
@@ -110,11 +111,11 @@ class PeerSendStream final : public GrpcTag, public std::enable_shared_from_this
   ConnectionProbes* const probes_;
 
   // Only the owning thread uses these.
-  std::unique_ptr<internal::v1::Peer::Stub> stub_;  // created for the first call
-  std::shared_ptr<const NodeKeys> keys_;            // the channel's keys; null: plaintext
-  std::string target_;                              // the channel's target
-  MonotonicTime worked_at_;                         // when an operation last succeeded
-  std::string logged_cause_;                        // the last connect failure logged
+  std::shared_ptr<grpc::Channel> channel_;  // created for the first call
+  std::shared_ptr<const NodeKeys> keys_;    // the channel's keys; null: plaintext
+  std::string target_;                      // the channel's target
+  MonotonicTime worked_at_;                 // when an operation last succeeded
+  std::string logged_cause_;                // the last connect failure logged
   Phase phase_ = Phase::kStarting;
   bool was_open_ = false;
 

@@ -29,6 +29,7 @@ ProductionRuntime::ProductionRuntime(const ProductionRuntimeOptions& options) {
   }
   runtime_.background = AddLoop("background", Kind::kPlain);
   runtime_.watches = AddLoop("watches", Kind::kPlain);
+  runtime_.requests = AddLoop("requests", Kind::kOnDemand);
   runtime_.clock = &clock_;
   runtime_.env = rocksdb::Env::Default();
   runtime_.boot_id = ReadProcFile("/proc/sys/kernel/random/boot_id");

@@ -15,6 +15,7 @@
 #include "absl/functional/any_invocable.h"
 #include "common/executor.h"  // IWYU pragma: export
 #include "server/runtime/metrics.h"
+#include "server/runtime/pressure.h"
 
 namespace rocksdb {
 class Env;
@@ -86,6 +87,9 @@ struct Runtime {
   std::vector<Executor*> readers{};
   // Serves watches, so that thousands of them do not delay a worker. Null: the first worker does.
   Executor* watches = nullptr;
+  // Starts large requests and those that had to wait, so that copying their values delays neither
+  // the network's thread nor a worker. Null: the first worker does.
+  Executor* requests = nullptr;
   PeerNetwork* network = nullptr;
   // RocksDB's view of files, threads and time.
   rocksdb::Env* env = nullptr;
@@ -96,6 +100,8 @@ struct Runtime {
   uint64_t seed = 0;
   // Never null. Code that keeps a reference to a metric must keep this pointer too.
   std::shared_ptr<MetricsRegistry> metrics = std::make_shared<MetricsRegistry>();
+  // Never null. The node's queues report their delays to it.
+  std::shared_ptr<Pressure> pressure = std::make_shared<Pressure>();
 };
 
 // Names Runtime::apply[number] in metrics and as a thread. The first keeps its released name.

@@ -30,6 +30,10 @@ class SizedVolumes {
 // The total size of the files under `directory`, or 0 if `env` is simulated. May wait for the disk.
 [[nodiscard]] uint64_t SizeOfDirectory(const rocksdb::Env* env, const std::string& directory);
 
+// Makes an empty file that holds this much of the volume, so that copying it costs nothing. Returns
+// false, and leaves no file, if the file system cannot do that or `env` is simulated.
+[[nodiscard]] bool ReserveSpace(const rocksdb::Env* env, const std::string& path, uint64_t bytes);
+
 }  // namespace quorate
 
 #endif  // SERVER_RUNTIME_VOLUME_H_

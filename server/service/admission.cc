@@ -27,15 +27,25 @@ constexpr Duration kWindow = std::chrono::seconds(1);
 
 size_t Percent(size_t whole, size_t percent) { return whole / 100 * percent; }
 
-absl::Status Refusal(kv::v1::Reason reason, uint32_t delay_ms, const std::string& why) {
+// Returns the limits for a keyspace with this load.
+AdmissionLimits::Bound BoundFor(uint64_t load, const AdmissionLimits::Bound& bound) {
+  const bool holds_little =
+      load >> 32 <= bound.requests_max / 16 && (load & UINT32_MAX) <= bound.bytes_max / 16;
+  return holds_little
+             ? AdmissionLimits::Bound{.requests_max = bound.requests_max + (bound.requests_max / 4),
+                                      .bytes_max = bound.bytes_max + (bound.bytes_max / 4)}
+             : bound;
+}
+
+}  // namespace
+
+absl::Status RefusalToRetry(kv::v1::Reason reason, uint32_t delay_ms, const std::string& why) {
   kv::v1::ErrorDetail detail;
   detail.set_reason(reason);
   detail.set_outcome(kv::v1::OUTCOME_NOT_DONE);
   detail.set_retry_delay_ms(delay_ms);
   return MakeError(detail, fmt::format("{}; wait {} ms and try again", why, delay_ms));
 }
-
-}  // namespace
 
 std::string_view RequestKindName(RequestKind kind) {
   switch (kind) {
@@ -96,31 +106,41 @@ const AdmissionLimits::Bound& Admission::BoundOf(RequestKind kind) const {
   return limits_.admin;
 }
 
-absl::Status Admission::Enter(RequestKind kind, size_t bytes) {
+Admission::KeyspaceHash Admission::HashOf(std::string_view keyspace) {
+  return static_cast<KeyspaceHash>(
+      keyspace.empty() ? 0 : 1 + (std::hash<std::string_view>()(keyspace) % (kKeyspaces - 1)));
+}
+
+absl::Status Admission::Enter(RequestKind kind, size_t bytes, KeyspaceHash keyspace) {
   if (Sheds(kind)) {
     return RefuseForMemory(kind);
   }
   Account& account = Of(kind);
-  const AdmissionLimits::Bound& bound = BoundOf(kind);
   // Count first and check afterwards, so that concurrent requests see each other.
   const size_t requests_before = account.requests.fetch_add(1, std::memory_order_relaxed);
   const size_t bytes_before = account.bytes.fetch_add(bytes, std::memory_order_relaxed);
+  const uint64_t own =
+      account.by_keyspace[keyspace].load.fetch_add(OneOf(bytes), std::memory_order_relaxed);
+  const AdmissionLimits::Bound bound = BoundFor(own + OneOf(bytes), BoundOf(kind));
   if (requests_before < bound.requests_max &&
       (bytes_before == 0 || bytes_before + bytes <= bound.bytes_max)) {
     account.taken.fetch_add(1, std::memory_order_relaxed);
     return absl::OkStatus();
   }
-  Leave(kind, bytes);
+  Leave(kind, bytes, keyspace);
   return RefuseAsFull(
-      kind, fmt::format("the node has {} {} requests ({} bytes) in flight, at most {} ({} bytes) "
-                        "are taken",
-                        requests_before, RequestKindName(kind), bytes_before, bound.requests_max,
-                        bound.bytes_max));
+      kind, bytes,
+      fmt::format("the node has {} {} requests ({} bytes) in flight, at most {} ({} bytes) "
+                  "are taken",
+                  requests_before, RequestKindName(kind), bytes_before, bound.requests_max,
+                  bound.bytes_max));
 }
 
-absl::Status Admission::EnterPartition(RequestKind kind, GroupId group, size_t bytes) {
+absl::Status Admission::EnterPartition(RequestKind kind, GroupId group, size_t bytes,
+                                       KeyspaceHash keyspace) {
   Account& account = Of(kind);
-  const AdmissionLimits::Bound& bound = BoundOf(kind);
+  const AdmissionLimits::Bound bound =
+      BoundFor(account.by_keyspace[keyspace].load.load(std::memory_order_relaxed), BoundOf(kind));
   const uint64_t load = account.LoadOf(group).fetch_add(OneOf(bytes), std::memory_order_relaxed);
   const size_t own_requests = load >> 32;
   const size_t own_bytes = load & UINT32_MAX;
@@ -132,18 +152,21 @@ absl::Status Admission::EnterPartition(RequestKind kind, GroupId group, size_t b
     return absl::OkStatus();
   }
   LeavePartition(kind, group, bytes);
-  return RefuseAsFull(kind, fmt::format("{} {} requests ({} bytes) wait for this partition, which "
-                                        "has used its share of the node's capacity",
-                                        own_requests, RequestKindName(kind), own_bytes));
+  return RefuseAsFull(kind, bytes,
+                      fmt::format("{} {} requests ({} bytes) wait for this partition, which "
+                                  "has used its share of the node's capacity",
+                                  own_requests, RequestKindName(kind), own_bytes));
 }
 
-void Admission::Answered(RequestKind kind, size_t expected, size_t bytes) {
+void Admission::Answered(RequestKind kind, size_t expected, size_t bytes, KeyspaceHash keyspace) {
   Account& account = Of(kind);
   account.bytes.fetch_add(bytes - expected,
                           std::memory_order_relaxed);  // wraps round, as it should
-  const size_t mean = account.answer_bytes_mean.load(std::memory_order_relaxed);
+  KeyspaceLoad& own = account.by_keyspace[keyspace];
+  own.load.fetch_add(bytes - expected, std::memory_order_relaxed);
+  const size_t mean = own.answer_bytes_mean.load(std::memory_order_relaxed);
   // Two at once may lose one of their steps: it is an estimate.
-  account.answer_bytes_mean.store(mean - mean / 16 + bytes / 16, std::memory_order_relaxed);
+  own.answer_bytes_mean.store(mean - mean / 16 + bytes / 16, std::memory_order_relaxed);
 }
 
 bool Admission::Sheds(RequestKind kind) const {
@@ -162,16 +185,17 @@ absl::Status Admission::RefuseForMemory(RequestKind kind) {
                         static_cast<double>(kShortUntil) / 100;
   // Add the base delay for each sixteenth of the limit.
   const double delay = std::min(kDelayMsMax, kMemoryDelayMs * (1 + 16 * std::max(0.0, beyond)));
-  return Refusal(kv::v1::REASON_MEMORY_PRESSURE, static_cast<uint32_t>(delay),
-                 fmt::format("the node uses {} of {} MiB of memory and takes no {} requests",
-                             used >> 20, limit >> 20, RequestKindName(kind)));
+  return RefusalToRetry(kv::v1::REASON_MEMORY_PRESSURE, static_cast<uint32_t>(delay),
+                        fmt::format("the node uses {} of {} MiB of memory and takes no {} requests",
+                                    used >> 20, limit >> 20, RequestKindName(kind)));
 }
 
-absl::Status Admission::RefuseAsFull(RequestKind kind, const std::string& why) {
+absl::Status Admission::RefuseAsFull(RequestKind kind, size_t bytes, const std::string& why) {
   Account& account = Of(kind);
   account.queue_full.fetch_add(1, std::memory_order_relaxed);
-  return Refusal(kv::v1::REASON_QUEUE_FULL, account.retry_delay_ms.load(std::memory_order_relaxed),
-                 why);
+  return RefusalToRetry(
+      kv::v1::REASON_QUEUE_FULL,
+      account.retry_delay_ms.load(std::memory_order_relaxed) + ResendDelayMs(bytes), why);
 }
 
 void Admission::Tick(MonotonicTime now, size_t memory_bytes) {

@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "absl/status/status.h"
+#include "kv/v1/errors.pb.h"
 #include "proto/method.h"
 #include "server/runtime/runtime.h"
 
@@ -30,6 +31,15 @@ template <class Request>
                                                                      : RequestKind::kScan;
   }
   return kMethodOf<Request>.writes() ? RequestKind::kWrite : RequestKind::kRead;
+}
+
+// Returns the keyspace in the request's header, or "" if it has none.
+template <class Request>
+[[nodiscard]] std::string_view KeyspaceInHeader(const Request& request) {
+  if constexpr (requires { request.header(); }) {
+    return request.header().keyspace();
+  }
+  return "";
 }
 
 struct AdmissionLimits {
@@ -59,13 +69,23 @@ enum class MemoryLevel : uint8_t {
 
 [[nodiscard]] std::string_view MemoryLevelName(MemoryLevel level);
 
-// Admission control. It rejects requests over a limit with QUEUE_FULL, and under memory pressure
-// with MEMORY_PRESSURE. Both mean "not done" and carry a retry delay, which spreads out retries.
-// The delay grows with the recent ratio of rejected to admitted requests, or with the memory
-// overshoot. Admin requests are never rejected for memory, so that operators can investigate.
+// Returns an error that means "not done", and tells the client how long to wait.
+[[nodiscard]] absl::Status RefusalToRetry(kv::v1::Reason reason, uint32_t delay_ms,
+                                          const std::string& why);
+// Returns what to add to that delay for a request of this size, which is costly even to refuse.
+[[nodiscard]] constexpr uint32_t ResendDelayMs(size_t bytes) {
+  return static_cast<uint32_t>(bytes >> 14);
+}
+
+// Bounds the memory of requests. It rejects requests over a limit with QUEUE_FULL, and under memory
+// pressure with MEMORY_PRESSURE. Both mean "not done" and carry a retry delay, which spreads out
+// retries. The delay grows with the recent ratio of rejected to admitted requests, or with the
+// memory overshoot. Admin requests are never rejected for memory, so that operators can
+// investigate.
 //
 // A stuck partition cannot take all capacity: its requests are rejected once they hold as much as
-// remains for all other partitions (fair_share.h).
+// remains for all other partitions (fair_share.h). Nor can a busy keyspace: those that hold little
+// may exceed a limit by a quarter.
 //
 // Time and memory usage come only from Tick, whose calls must not overlap. Everything else is
 // thread-safe. Simultaneous requests may overshoot a limit slightly.
@@ -76,25 +96,35 @@ class Admission {
 
   explicit Admission(const AdmissionLimits& limits);
 
-  // Admits a request. On success the caller must later call Leave with the same kind.
-  [[nodiscard]] absl::Status Enter(RequestKind kind, size_t bytes);
+  // Identifies a keyspace's counters, which names with equal hashes share. 0 stands for no
+  // keyspace.
+  using KeyspaceHash = uint16_t;
+  [[nodiscard]] static KeyspaceHash HashOf(std::string_view keyspace);
+
+  // Admits a request. On success the caller must later call Leave with the same kind and keyspace.
+  [[nodiscard]] absl::Status Enter(RequestKind kind, size_t bytes, KeyspaceHash keyspace = 0);
   // Returns the recent mean response size. Requests reserve this on entry, so that thousands of
   // small reads cannot be admitted together and then exceed the limit with their responses.
-  [[nodiscard]] size_t ExpectedAnswerBytes(RequestKind kind) const {
-    return Of(kind).answer_bytes_mean.load(std::memory_order_relaxed);
+  [[nodiscard]] size_t ExpectedAnswerBytes(RequestKind kind, KeyspaceHash keyspace = 0) const {
+    return Of(kind).by_keyspace[keyspace].answer_bytes_mean.load(std::memory_order_relaxed);
   }
   // Charges an admitted request to the partition that it will wait for, and fails if that has used
   // its share. On success the caller must later call LeavePartition with the same values.
-  [[nodiscard]] absl::Status EnterPartition(RequestKind kind, GroupId group, size_t bytes);
+  [[nodiscard]] absl::Status EnterPartition(RequestKind kind, GroupId group, size_t bytes,
+                                            KeyspaceHash keyspace = 0);
   void LeavePartition(RequestKind kind, GroupId group, size_t bytes) {
     Of(kind).LoadOf(group).fetch_sub(OneOf(bytes), std::memory_order_relaxed);
   }
   // Replaces the `expected` response size of an admitted request with the actual size.
-  void Answered(RequestKind kind, size_t expected, size_t bytes);
-  void Leave(RequestKind kind, size_t bytes) {
+  void Answered(RequestKind kind, size_t expected, size_t bytes, KeyspaceHash keyspace = 0);
+  void Leave(RequestKind kind, size_t bytes, KeyspaceHash keyspace = 0) {
+    Of(kind).by_keyspace[keyspace].load.fetch_sub(OneOf(bytes), std::memory_order_relaxed);
     Of(kind).requests.fetch_sub(1, std::memory_order_relaxed);
     Of(kind).bytes.fetch_sub(bytes, std::memory_order_relaxed);
   }
+
+  // Counts a request that the AdmissionWindow has refused.
+  void CountShed(RequestKind kind) { Of(kind).queue_full.fetch_add(1, std::memory_order_relaxed); }
 
   // Reports the process's memory usage. Call it several times a second.
   void Tick(MonotonicTime now, size_t memory_bytes);
@@ -124,6 +154,12 @@ class Admission {
   // Groups whose ids are equal modulo this number share one counter.
   static constexpr size_t kPartitions = 8192;
 
+  static constexpr size_t kKeyspaces = 4096;
+
+  struct KeyspaceLoad {
+    PartitionLoad load{0};
+    std::atomic<size_t> answer_bytes_mean{0};
+  };
   struct Account {
     PartitionLoad& LoadOf(GroupId group) {
       return by_partition[group == kManyPartitions ? kPartitions : group.value() % kPartitions];
@@ -132,7 +168,7 @@ class Admission {
     std::atomic<size_t> requests{0};
     std::atomic<size_t> bytes{0};
     std::vector<PartitionLoad> by_partition = std::vector<PartitionLoad>(kPartitions + 1);
-    std::atomic<size_t> answer_bytes_mean{0};
+    std::vector<KeyspaceLoad> by_keyspace = std::vector<KeyspaceLoad>(kKeyspaces);
     std::atomic<uint64_t> taken{0};
     std::atomic<uint64_t> queue_full{0};
     std::atomic<uint64_t> memory_pressure{0};
@@ -150,7 +186,7 @@ class Admission {
   }
   [[nodiscard]] bool Sheds(RequestKind kind) const;
   absl::Status RefuseForMemory(RequestKind kind);
-  absl::Status RefuseAsFull(RequestKind kind, const std::string& why);
+  absl::Status RefuseAsFull(RequestKind kind, size_t bytes, const std::string& why);
   void MoveLevel(size_t memory_bytes);
   void EndWindow(MonotonicTime now);
 
@@ -169,6 +205,7 @@ class AdmissionTicket {
   AdmissionTicket(AdmissionTicket&& other) noexcept
       : admission_(std::exchange(other.admission_, nullptr)),
         kind_(other.kind_),
+        keyspace_(other.keyspace_),
         expected_bytes_(other.expected_bytes_),
         bytes_(other.bytes_),
         entered_(other.entered_),
@@ -182,14 +219,15 @@ class AdmissionTicket {
     if (partition_) {
       admission_->LeavePartition(kind_, *partition_, partition_bytes_);
     }
-    admission_->Leave(kind_, bytes_);
+    admission_->Leave(kind_, bytes_, keyspace_);
   }
 
   // Admits the request, or fails and reserves nothing. Call it once.
-  [[nodiscard]] absl::Status Enter(size_t request_bytes) {
-    expected_bytes_ = admission_->ExpectedAnswerBytes(kind_);
+  [[nodiscard]] absl::Status Enter(size_t request_bytes, std::string_view keyspace = "") {
+    keyspace_ = Admission::HashOf(keyspace);
+    expected_bytes_ = admission_->ExpectedAnswerBytes(kind_, keyspace_);
     bytes_ = request_bytes + expected_bytes_;
-    absl::Status status = admission_->Enter(kind_, bytes_);
+    absl::Status status = admission_->Enter(kind_, bytes_, keyspace_);
     entered_ = status.ok();
     return status;
   }
@@ -199,7 +237,7 @@ class AdmissionTicket {
     if (partition_) {
       return absl::OkStatus();
     }
-    absl::Status status = admission_->EnterPartition(kind_, partition, bytes_);
+    absl::Status status = admission_->EnterPartition(kind_, partition, bytes_, keyspace_);
     if (status.ok()) {
       partition_ = partition;
       partition_bytes_ = bytes_;
@@ -208,13 +246,18 @@ class AdmissionTicket {
   }
   // Replaces the expected response size with the actual one. Call it after Enter.
   void Answered(size_t bytes) {
-    admission_->Answered(kind_, expected_bytes_, bytes);
+    admission_->Answered(kind_, expected_bytes_, bytes, keyspace_);
     bytes_ += bytes - expected_bytes_;
   }
+  void CountShed() { admission_->CountShed(kind_); }
+  // These hold until Answered.
+  [[nodiscard]] size_t request_bytes() const { return bytes_ - expected_bytes_; }
+  [[nodiscard]] size_t expected_bytes() const { return expected_bytes_; }
 
  private:
   Admission* admission_;
   RequestKind kind_;
+  Admission::KeyspaceHash keyspace_ = 0;
   size_t expected_bytes_ = 0;  // the part of bytes_ reserved for the response
   size_t bytes_ = 0;
   bool entered_ = false;

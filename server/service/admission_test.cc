@@ -272,5 +272,17 @@ TEST(AdmissionLimitsTest, WithoutAMemoryLimitMemoryIsNotLookedAt) {
   EXPECT_TRUE(admission.Enter(RequestKind::kWrite, 1).ok());
 }
 
+TEST(KeyspaceAdmissionTest, LargeAnswersGetNoOtherKeyspaceRefused) {
+  Admission admission{AdmissionLimits()};
+  std::list<AdmissionTicket> open;
+  while (open.emplace_back(&admission, RequestKind::kRead).Enter(100, "large").ok()) {
+    open.back().Answered(4 << 20);
+  }
+  for (int i = 0; i < 100; ++i) {
+    AdmissionTicket& small = open.emplace_back(&admission, RequestKind::kRead);
+    ASSERT_TRUE(small.Enter(100, "small").ok() && small.WaitFor(GroupId(1)).ok());
+  }
+}
+
 }  // namespace
 }  // namespace quorate

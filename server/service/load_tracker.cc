@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "common/routing_key.h"
+#include "proto/error_detail.h"
 #include "proto/keyspace_load.h"
 #include "server/cluster/state/keyspace_policy.h"
 
@@ -71,11 +72,17 @@ void LoadTracker::AddOperation(const kv::v1::Keyspace& keyspace,
   Count(sample, found->key.mutable_rates());
 }
 
-void LoadTracker::AddAnswer(uint64_t keyspace_id, Sample sample, Duration latency, bool failed) {
+void LoadTracker::AddAnswer(uint64_t keyspace_id, Sample sample, Duration latency,
+                            const absl::Status& status) {
+  const kv::v1::Reason reason = ReasonOf(status);
+  const bool failed = !status.ok() && reason != kv::v1::REASON_KEY_NOT_FOUND &&
+                      reason != kv::v1::REASON_CONDITION_FALSE;
+  const bool shed = reason == kv::v1::REASON_QUEUE_FULL || reason == kv::v1::REASON_MEMORY_PRESSURE;
   const MutexLock lock(&mutex_);
   kv::v1::KeyspaceLoad& load = CountsOf(keyspace_id).load;
   auto& latencies = sample.write ? *load.mutable_write_latencies() : *load.mutable_read_latencies();
   latencies[LatencyBucket(latency)] += sample.weight;
+  load.set_shed(load.shed() + (shed ? sample.weight : 0));
   load.set_failures(load.failures() + (failed ? sample.weight : 0));
 }
 

@@ -10,6 +10,7 @@
 #include <string_view>
 #include <vector>
 
+#include "absl/status/status.h"
 #include "common/executor.h"
 #include "common/mutex.h"
 #include "kv/v1/placement.pb.h"
@@ -40,7 +41,7 @@ class LoadTracker {
   // A scan has no key.
   void AddOperation(const kv::v1::Keyspace& keyspace, std::optional<std::string_view> key,
                     Sample sample);
-  void AddAnswer(uint64_t keyspace_id, Sample sample, Duration latency, bool failed);
+  void AddAnswer(uint64_t keyspace_id, Sample sample, Duration latency, const absl::Status& status);
 
   // Returns nullopt if the keyspace has had no request.
   [[nodiscard]] std::optional<kv::v1::KeyspaceLoad> LoadOf(const kv::v1::Keyspace& keyspace) const;

@@ -81,10 +81,7 @@ void MeasuredService::Track(const Rpc<Request>& rpc, double weight, MonotonicTim
   }
   rpc.done = [this, sample, now, id = keyspace->keyspace_id(),
               reply = std::move(rpc.done)](absl::StatusOr<ResponseOf<Request>> answer) mutable {
-    const kv::v1::Reason reason = ReasonOf(answer.status());
-    load_->AddAnswer(id, sample, context_->clock->Now() - now,
-                     !answer.ok() && reason != kv::v1::REASON_KEY_NOT_FOUND &&
-                         reason != kv::v1::REASON_CONDITION_FALSE);
+    load_->AddAnswer(id, sample, context_->clock->Now() - now, answer.status());
     reply(std::move(answer));
   };
 }

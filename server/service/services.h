@@ -3,6 +3,7 @@
 #define SERVER_SERVICE_SERVICES_H_
 
 #include <atomic>
+#include <functional>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -35,6 +36,9 @@ struct CallContext {
   std::shared_ptr<std::atomic<bool>> given_up{};
   // Null means an anonymous caller without an address.
   std::shared_ptr<const internal::v1::Caller> caller{};
+  // If set, it keeps the request alive for as long as its result lives, which saves a copy. It may
+  // be called only before the service returns.
+  std::function<std::shared_ptr<void>()> hold_request{};
 };
 
 template <class T>

@@ -3,6 +3,7 @@
 #include <google/protobuf/io/coded_stream.h>
 #include <rocksdb/write_batch.h>
 
+#include <array>
 #include <utility>
 
 #include "server/storage/byte_codec.h"
@@ -35,6 +36,21 @@ std::string SealRecord(ReplicaId replica, std::string bytes) {
   return bytes;
 }
 
+// Returns the size of the encoded envelope.
+size_t PutEnvelope(rocksdb::WriteBatch* batch, const rocksdb::Slice& key,
+                   const Envelope& envelope) {
+  constexpr size_t kCopiedValueBytesMax = size_t{16} << 10;
+  if (envelope.value.size() <= kCopiedValueBytesMax) {
+    const std::string encoded = EncodeEnvelope(envelope);
+    batch->Put(key, encoded);
+    return encoded.size();
+  }
+  const auto [head, tail] = EncodeAroundValue(envelope);
+  const std::array<rocksdb::Slice, 3> parts = {head, envelope.value, tail};
+  batch->Put({&key, 1}, {parts.data(), parts.size()});
+  return head.size() + envelope.value.size() + tail.size();
+}
+
 }  // namespace
 
 ApplyBatch::ApplyBatch() : batch_(std::make_unique<rocksdb::WriteBatch>()) {}
@@ -44,21 +60,20 @@ ApplyBatch& ApplyBatch::operator=(ApplyBatch&&) noexcept = default;
 
 void ApplyBatch::PutValue(ReplicaId replica, std::string_view key, const NewValue& value) {
   std::string record_key = DataKey(replica, key);
-  const std::string envelope = EncodeEnvelope({.version = value.version,
-                                               .expiry_us = value.expiry_us,
-                                               .key_hash = value.key_hash,
-                                               .follows = value.follows,
-                                               .transaction = {},
-                                               .value = value.value,
-                                               .deleted = value.deleted});
-  batch_->Put(record_key, envelope);
+  const size_t size = PutEnvelope(batch_.get(), record_key,
+                                  {.version = value.version,
+                                   .expiry_us = value.expiry_us,
+                                   .key_hash = value.key_hash,
+                                   .follows = value.follows,
+                                   .transaction = {},
+                                   .value = value.value,
+                                   .deleted = value.deleted});
   if (value.deleted) {
     ++removed_[replica];
   }
   // RocksDB ends each record with its value: that is the format of its logs.
-  unindexed_.emplace_back(
-      std::move(record_key),
-      Place{.offset = batch_->GetDataSize() - envelope.size(), .size = envelope.size()});
+  unindexed_.emplace_back(std::move(record_key),
+                          Place{.offset = batch_->GetDataSize() - size, .size = size});
 }
 
 void ApplyBatch::DeleteValue(ReplicaId replica, std::string_view key) {

@@ -11,6 +11,7 @@
 
 #include "raft/check.h"
 #include "server/storage/byte_codec.h"
+#include "server/storage/disk_space.h"
 #include "server/storage/envelope.h"
 #include "server/storage/key_format.h"
 #include "server/storage/rocks.h"
@@ -151,6 +152,9 @@ absl::StatusOr<std::unique_ptr<DataStore>> DataStore::Open(const StoreOptions& o
   store->cache_ = rocksdb::NewLRUCache(options.cache_bytes);
   store->marks_ = std::make_shared<FlushMarks>(options.write_buffer_bytes / kMarksInMemtable);
   rocksdb::Options rocks = DataRocksOptions(options, store->cache_);
+  if (options.space != nullptr) {
+    options.space->Configure(DiskSpace::Store::kData, &rocks);
+  }
   rocks.listeners.push_back(std::make_shared<FlushListener>(store->marks_));
   auto db = OpenRocks(rocks, options.path);
   if (!db.ok()) {
@@ -248,6 +252,9 @@ absl::Status DataStore::Apply(ApplyBatch& batch) {
   const rocksdb::Status status = db_->Write(WithoutWal(), batch.batch_.get());
   if (!status.ok()) {
     return StatusFromRocks(status, "apply to the data store");
+  }
+  if (options_.space != nullptr) {
+    options_.space->NoteApplied(batch.ByteSize());
   }
   marks_->Applied(db_->GetLatestSequenceNumber(), batch.ByteSize(), batch.applied_);
   for (const auto& [replica, values] : batch.removed_) {
@@ -508,7 +515,10 @@ absl::Status DataStore::DestroyReplica(ReplicaId replica, bool flushes) {
 }
 
 absl::Status DataStore::Flush() {
-  return StatusFromRocks(db_->Flush(rocksdb::FlushOptions()), "flush the data store");
+  rocksdb::FlushOptions options;
+  // Otherwise it waits for compactions, which may not fit the disk.
+  options.allow_write_stall = options_.space != nullptr && options_.space->IsOverHalfFull();
+  return StatusFromRocks(db_->Flush(options), "flush the data store");
 }
 
 uint64_t DataStore::RocksProperty(const std::string& property) const {

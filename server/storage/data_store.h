@@ -252,7 +252,7 @@ class DataStore {
   [[nodiscard]] absl::StatusOr<ReplicaSample> Sample(ReplicaId replica,
                                                      const SampleBounds& bounds) const;
   // TakeRemovals returns how many values each replica has deleted since the last call, or
-  // kAllRemoved for a destroyed replica.
+  // kAllRemoved for a replica that was destroyed, or replaced by a snapshot.
   static constexpr uint64_t kAllRemoved = uint64_t{1} << 48;
   [[nodiscard]] std::map<ReplicaId, uint64_t> TakeRemovals();
   // For the SpaceReclaimer, which compacts records but never changes them.

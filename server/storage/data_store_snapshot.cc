@@ -15,6 +15,9 @@
 namespace quorate {
 namespace {
 
+// If a snapshot replaces less, a compaction to free that is not worth it.
+constexpr uint64_t kReplacedBytesMin = uint64_t{1} << 20;
+
 // This is outside RocksDB's directory but on the same file system, so that an install links the
 // file instead of copying it.
 std::string StagingDirectory(const StoreOptions& options) { return options.path + "-incoming"; }
@@ -89,7 +92,7 @@ absl::StatusOr<std::unique_ptr<StagedSnapshot>> DataStore::StageSnapshot(Replica
   // installed.
   auto staged = std::make_unique<StagedSnapshot>(
       DataRocksOptions(options_, cache_),
-      fmt::format("{}/{}-{}.sst", folder, replica.value(), ++staged_), replica);
+      fmt::format("{}/{}-{}.sst", folder, replica.value(), ++staged_), replica, options_.space);
   if (absl::Status status = staged->Begin(); !status.ok()) {
     return status;
   }
@@ -125,9 +128,14 @@ absl::Status DataStore::InstallSnapshot(StagedSnapshot& snapshot) {
   // The manifest records the sequence number, so the synced file need not be modified.
   options.write_global_seqno = false;
   options.verify_checksums_before_ingest = true;
+  const uint64_t replaced = ApproximateBytesOf(db_.get(), ReplicaBegin(snapshot.replica()),
+                                               ReplicaEnd(snapshot.replica()));
   const rocksdb::Status status = db_->IngestExternalFile({snapshot.path()}, options);
   if (!status.ok()) {
     return StatusFromRocks(status, "install a snapshot");
+  }
+  if (replaced >= kReplacedBytesMin) {
+    NoteRemovals(snapshot.replica(), kAllRemoved);
   }
   // RocksDB flushed what was in memory of the replica: it would lie above the file.
   marks_->Durable(snapshot.replica(), snapshot.meta().applied_index());

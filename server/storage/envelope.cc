@@ -4,6 +4,8 @@
 
 #include "server/storage/byte_codec.h"
 
+#include <memory>
+
 namespace quorate {
 namespace {
 
@@ -17,13 +19,11 @@ absl::Status Damaged(std::string_view what) {
   return absl::DataLossError(fmt::format("damaged value record: {}", what));
 }
 
-}  // namespace
-
-std::string EncodeEnvelope(const Envelope& envelope) {
+std::string EncodeHead(const Envelope& envelope, size_t bytes_to_follow) {
   std::string out;
   const std::string_view follows =
       envelope.follows.IsNone() ? std::string_view() : envelope.follows.view();
-  out.reserve(48 + follows.size() + envelope.transaction.size() + envelope.value.size());
+  out.reserve(48 + follows.size() + envelope.transaction.size() + bytes_to_follow);
   AppendBigEndian<1>(&out, envelope.deleted ? kEnvelopeFormatOfDeletions : kEnvelopeFormat);
   out.append(envelope.version.view());
   AppendBigEndian<8>(&out, envelope.expiry_us);
@@ -31,6 +31,25 @@ std::string EncodeEnvelope(const Envelope& envelope) {
   AppendBigEndian<8>(&out, envelope.key_hash);
   AppendLengthPrefixed(&out, follows);
   AppendLengthPrefixed(&out, envelope.transaction);
+  return out;
+}
+
+}  // namespace
+
+std::pair<std::string, std::string> EncodeAroundValue(const Envelope& envelope) {
+  std::string head = EncodeHead(envelope, 0);
+  const std::unique_ptr<XXH3_state_t, decltype(&XXH3_freeState)> state(XXH3_createState(),
+                                                                       &XXH3_freeState);
+  XXH3_64bits_reset_withSeed(state.get(), kChecksumSeed);
+  XXH3_64bits_update(state.get(), head.data(), head.size());
+  XXH3_64bits_update(state.get(), envelope.value.data(), envelope.value.size());
+  std::string tail;
+  AppendBigEndian<4>(&tail, static_cast<uint32_t>(XXH3_64bits_digest(state.get())));
+  return {std::move(head), std::move(tail)};
+}
+
+std::string EncodeEnvelope(const Envelope& envelope) {
+  std::string out = EncodeHead(envelope, envelope.value.size());
   out.append(envelope.value);
   AppendChecksum(&out, kChecksumSeed);
   return out;

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "absl/status/statusor.h"
 #include "server/storage/version.h"
@@ -33,6 +34,8 @@ struct Envelope {
 // The encoding ends in a 32-bit checksum (about 0.1 ns per byte). RocksDB's block checksums cover
 // only the disk; this one protects a value all the way from apply to response.
 [[nodiscard]] std::string EncodeEnvelope(const Envelope& envelope);
+// Returns the bytes before and after the value, for a caller that need not copy it.
+[[nodiscard]] std::pair<std::string, std::string> EncodeAroundValue(const Envelope& envelope);
 
 // Is safe on any input. Returns kDataLoss, with the reason, for damaged bytes, and kUnimplemented
 // for a format newer than this build.

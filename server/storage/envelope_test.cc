@@ -82,5 +82,13 @@ TEST(EnvelopeTest, AnyBytesAreAnsweredWithoutACrash) {
   }
 }
 
+TEST(EnvelopeTest, ThePartsAroundAValueGiveTheSameBytes) {
+  for (const size_t size : {0, 100, 100'000}) {
+    const std::string value(size, 'v');
+    const auto [head, tail] = EncodeAroundValue({.expiry_us = 7, .value = value});
+    EXPECT_EQ(head + value + tail, EncodeEnvelope({.expiry_us = 7, .value = value}));
+  }
+}
+
 }  // namespace
 }  // namespace quorate

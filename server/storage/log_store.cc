@@ -10,6 +10,7 @@
 #include "raft/check.h"
 #include "server/runtime/log.h"
 #include "server/storage/byte_codec.h"
+#include "server/storage/disk_space.h"
 #include "server/storage/key_format.h"
 #include "server/storage/log_record.h"
 #include "server/storage/manifest_mark.h"
@@ -58,6 +59,9 @@ absl::StatusOr<std::unique_ptr<LogStore>> LogStore::Open(const StoreOptions& opt
   std::unique_ptr<LogStore> store(new LogStore());
   store->cache_bytes_max_ = options.cache_bytes;
   rocksdb::Options rocks = LogRocksOptions(options);
+  if (options.space != nullptr) {
+    options.space->Configure(DiskSpace::Store::kLog, &rocks);
+  }
   store->manifest_ = std::make_unique<ManifestMark>(rocks.env, options.path,
                                                     NodeRecordKey(kManifestName), kManifestName);
   if (absl::Status status = store->manifest_->Verdict(); !status.ok()) {

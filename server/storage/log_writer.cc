@@ -13,6 +13,10 @@ namespace {
 
 using DurableCallback = absl::AnyInvocable<void(absl::Status)>;
 
+// From this size on, a write holds up the next by its volume. A smaller one takes the time of an
+// fsync, which less load would not shorten.
+constexpr size_t kLargeWriteBytes = size_t{1} << 20;
+
 struct Turn {
   std::vector<LogAppend> appends;
   DurableCallback durable;
@@ -39,7 +43,8 @@ struct WriterMetrics {
                                       .help = "Writes to the log that failed; after the first one "
                                               "nothing is written any more."})) {}
 
-  void Count(const std::vector<LogAppend>& appends, size_t turns_merged) {
+  // Returns the size of the entries.
+  size_t Count(const std::vector<LogAppend>& appends, size_t turns_merged) {
     size_t count = 0;
     size_t size = 0;
     for (const LogAppend& append : appends) {
@@ -51,6 +56,7 @@ struct WriterMetrics {
     entries.Record(count);
     bytes.Record(size);
     turns.Record(turns_merged);
+    return size;
   }
 
   Histogram& duration;
@@ -67,6 +73,7 @@ class TurnQueue : public std::enable_shared_from_this<TurnQueue> {
       : clock_(runtime.clock),
         executor_(runtime.log_writer),
         store_(store),
+        pressure_(runtime.pressure),
         registry_(runtime.metrics),
         metrics_(*registry_) {}
 
@@ -149,8 +156,13 @@ class TurnQueue : public std::enable_shared_from_this<TurnQueue> {
       // Nothing to measure, but an earlier failure has to be told.
       return store_->Append(appends);
     }
-    metrics_.Count(appends, turns);
-    return Measured([&] { return store_->Append(appends); });
+    const size_t bytes = metrics_.Count(appends, turns);
+    const MonotonicTime begun = clock_->Now();
+    absl::Status status = Measured([&] { return store_->Append(appends); });
+    if (bytes >= kLargeWriteBytes) {
+      pressure_->Record(Pressure::Queue::kLog, begun, clock_->Now());
+    }
+    return status;
   }
 
   // A write to the store.
@@ -211,6 +223,7 @@ class TurnQueue : public std::enable_shared_from_this<TurnQueue> {
   Clock* const clock_;
   Executor* const executor_;
   LogStore* const store_;
+  const std::shared_ptr<Pressure> pressure_;
   const std::shared_ptr<MetricsRegistry> registry_;
   WriterMetrics metrics_;
   // The loop's own.

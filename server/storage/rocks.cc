@@ -12,6 +12,7 @@
 #include <charconv>
 #include <cstdarg>
 #include <cstdio>
+#include <cstring>
 #include <utility>
 #include <vector>
 
@@ -45,7 +46,9 @@ class NodeLogAdapter final : public rocksdb::Logger {
     }
     std::array<char, 1024> text{};
     std::vsnprintf(text.data(), text.size(), format, values);
-    if (level == rocksdb::WARN_LEVEL) {  // a healthy store has some
+    // A healthy store has some warnings, and tries a compaction that does not fit every second.
+    if (level == rocksdb::WARN_LEVEL ||
+        std::strstr(text.data(), "Compaction too large") != nullptr) {
       LogDebug("rocksdb/warning", {{"store", path_}, {"text", text.data()}});
     } else {
       LogWarning("rocksdb/error", {{"store", path_}, {"text", text.data()}});
@@ -67,12 +70,12 @@ rocksdb::Options CommonOptions(const StoreOptions& options) {
   rocks.max_bgerror_resume_count = 0;
   rocks.listeners.push_back(std::make_shared<NoAutoRecovery>());
   rocks.write_buffer_size = options.write_buffer_bytes;
-  if (options.compaction_jobs > 1) {
-    rocks.max_background_compactions = static_cast<int>(options.compaction_jobs);
-    // Each store flushes one memtable at a time, but need not wait for the other store.
-    rocks.max_background_flushes = 1;
-    rocks.env->IncBackgroundThreadsIfNeeded(2, rocksdb::Env::Priority::HIGH);
-  }
+  // The pools have threads for both stores, so that neither waits for the other.
+  rocks.max_background_compactions = static_cast<int>(options.compaction_jobs);
+  rocks.max_background_flushes = 1;
+  rocks.env->IncBackgroundThreadsIfNeeded(2 * rocks.max_background_compactions,
+                                          rocksdb::Env::Priority::LOW);
+  rocks.env->IncBackgroundThreadsIfNeeded(2, rocksdb::Env::Priority::HIGH);
   UseBTreeMemtables(&rocks);
   rocks.compression = rocksdb::kLZ4Compression;
   rocks.bytes_per_sync = 1 << 20;

@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "server/runtime/log.h"
-#include "server/runtime/volume.h"
 #include "server/storage/data_store.h"
 #include "server/storage/key_format.h"
 #include "server/storage/log_store.h"
@@ -19,14 +18,13 @@ constexpr int kRestPerWork = 9;
 constexpr int kPollsUnflushedMax = 4;
 // RocksDB soon compacts by itself a log store that gets more records between two full polls.
 constexpr uint64_t kIdleLogRecords = 60'000;
-// Estimating a replica's gain reads at most four keys per deletion, or this many if that is more.
+// A replica is compacted once it has deleted one of this many parts of its keys.
+constexpr uint64_t kParts = 5;
+constexpr uint64_t kUrgentParts = 50;
+// Estimating its gain reads no more keys than that needs, or this many if that is more.
 constexpr uint64_t kEstimateKeysMin = 1024;
-// Files reach beyond the records that are compacted, on each level.
-constexpr uint64_t kOverlapBytesMax = uint64_t{1} << 30;
 // Merged ranges stay below this size, so that compacting a large store needs little free space.
 constexpr uint64_t kJoinedBytesMax = uint64_t{1} << 30;
-// For the writes that go on meanwhile.
-constexpr uint64_t kSpareBytes = uint64_t{128} << 20;
 
 std::string ValuesBegin(ReplicaId replica) { return DataKey(replica, ""); }
 std::string ValuesEnd(ReplicaId replica) { return RecordKindEnd(replica, RecordKind::kData); }
@@ -58,27 +56,27 @@ void SpaceReclaimer::Poll() {
     return;
   }
   const MonotonicTime begun = parts_.clock->Now();
-  if (begun >= next_full_poll_) {
+  is_urgent_ = parts_.space->state().level != DiskLevel::kHasRoom;
+  if (begun >= next_full_poll_ || is_urgent_) {
     FlushOldData();
+    CompactLog();
     CompactInherited();
     CompactReplicas(/*thorough=*/true);
-    CompactLog();
     next_full_poll_ = parts_.clock->Now() + kFullPollInterval;
   } else {
     CompactReplicas(/*thorough=*/false);
   }
   const MonotonicTime now = parts_.clock->Now();
-  parts_.loop->PostAt(now + std::max(kPollInterval, kRestPerWork * (now - begun)),
-                      [this] { Poll(); });
+  parts_.loop->PostAt(
+      now + std::max(kPollInterval, (is_urgent_ ? 1 : kRestPerWork) * (now - begun)),
+      [this] { Poll(); });
 }
 
 void SpaceReclaimer::FlushOldData() {
   const uint64_t bytes = MemoryBytesOf(parts_.data->rocks());
   const bool was_flushed = bytes < std::exchange(memory_bytes_, bytes);
   polls_unflushed_ = was_flushed || bytes < kGainMin ? 0 : polls_unflushed_ + 1;
-  const VolumeSpace space = SpaceOfVolume(parts_.env, parts_.folder);
-  if (polls_unflushed_ >= kPollsUnflushedMax &&
-      (space.total_bytes == 0 || space.free_bytes > bytes + kSpareBytes)) {
+  if (polls_unflushed_ >= kPollsUnflushedMax) {
     (void)parts_.data->Flush();  // a failure is the next write's, too
   }
 }
@@ -115,7 +113,7 @@ void SpaceReclaimer::CompactInherited() {
     inherited_ = InheritedSpans();
   }
   std::erase_if(*inherited_, [this](const Span& span) {
-    return span.gain < kGainMin || Compact(parts_.data->rocks(), span);
+    return span.gain < GainMin() || Compact(parts_.data->rocks(), span);
   });
 }
 
@@ -140,15 +138,20 @@ void SpaceReclaimer::AddSpan(Span span, std::vector<Span>* spans) const {
 uint64_t SpaceReclaimer::GainOf(ReplicaId replica, Deletions* deletions) const {
   const auto [begin, end] = RangeOfDeletions(replica, deletions->values);
   const uint64_t held = ApproximateBytesOf(parts_.data->rocks(), begin, end);
-  const uint64_t keys_max = std::max(4 * deletions->values, kEstimateKeysMin);
+  const uint64_t parts = is_urgent_ ? kUrgentParts : kParts;
+  const uint64_t keys_max = std::max((parts - 1) * deletions->values, kEstimateKeysMin);
   const auto left = parts_.data->Sample(replica, {.keys_max = keys_max, .cancelled = &stopped_});
   deletions->estimated_at = deletions->values;
+  deletions->estimated_urgently = is_urgent_;
+  deletions->sequence = parts_.data->rocks()->GetLatestSequenceNumber();
   if (!left.ok() || !left->exact) {
     return 0;
   }
   const double lost =
       static_cast<double>(deletions->values) / static_cast<double>(deletions->values + left->keys);
-  const uint64_t by_keys = lost < 0.2 ? 0 : static_cast<uint64_t>(lost * static_cast<double>(held));
+  const uint64_t by_keys = lost * static_cast<double>(parts) < 1
+                               ? 0
+                               : static_cast<uint64_t>(lost * static_cast<double>(held));
   // Keys that come and go count each time, though RocksDB may have dropped them long since. Files
   // are compressed, so this is no bound on what stays; but it is rarely less than a tenth.
   const uint64_t most = held - std::min(held, left->bytes / 10);
@@ -166,17 +169,24 @@ void SpaceReclaimer::CompactReplicas(bool thorough) {
         deletions.values >= deletions.estimated_at + (deletions.estimated_at + 3) / 4;
     const bool slows_scans =
         deletions.values >= kTombstonesMany && deletions.values < DataStore::kAllRemoved;
-    if (!thorough && !(has_grown && slows_scans)) {
+    const bool is_awaited =
+        deletions.values >= DataStore::kAllRemoved && parts_.space->IsOverHalfFull();
+    if (!thorough && !(has_grown && (slows_scans || is_awaited))) {
       continue;
     }
-    if (has_grown && !stopped_) {
+    if ((has_grown || (is_urgent_ && !deletions.estimated_urgently)) && !stopped_) {
       deletions.gain = GainOf(replica, &deletions);
+    }
+    if (const uint64_t oldest =
+            ReadRocksProperty(db, rocksdb::DB::Properties::kOldestSnapshotSequence);
+        (thorough || is_awaited) && oldest != 0 && oldest < deletions.sequence) {
+      continue;
     }
     const auto [begin, end] = RangeOfDeletions(replica, deletions.values);
     AddSpan({.begin = begin, .end = end, .gain = deletions.gain}, &spans);
   }
   for (const Span& span : spans) {
-    if ((span.gain >= kGainMin || !thorough) && Compact(db, span)) {
+    if ((span.gain >= GainMin() || !thorough) && Compact(db, span)) {
       std::erase_if(deletions_, [&span](const auto& entry) {
         const std::string begin = ValuesBegin(entry.first);
         return begin >= span.begin && begin < span.end;
@@ -190,14 +200,18 @@ void SpaceReclaimer::CompactReplicas(bool thorough) {
   });
 }
 
+uint64_t SpaceReclaimer::GainMin() const {
+  return std::min(kGainMin, parts_.space->KeptLogBytesMax() / 2);
+}
+
 void SpaceReclaimer::CompactLog() {
   rocksdb::DB* const db = parts_.log->rocks();
   const uint64_t sequence = db->GetLatestSequenceNumber();
   const bool is_idle = sequence - std::exchange(log_sequence_, sequence) < kIdleLogRecords;
   const uint64_t held = HeldBytesOf(db);
   const uint64_t needed = parts_.log->EntryBytes();
-  if (is_idle && held > 2 * needed + log_excess_ + kGainMin && parts_.log->Health().ok() &&
-      Compact(db, {.bytes = held, .gain = held - needed})) {
+  if ((is_idle || is_urgent_) && held > 2 * needed + log_excess_ + GainMin() &&
+      parts_.log->Health().ok() && Compact(db, {.bytes = held, .gain = held - needed})) {
     const uint64_t left = HeldBytesOf(db);
     log_excess_ = left - std::min(left, parts_.log->EntryBytes());
   }
@@ -205,28 +219,10 @@ void SpaceReclaimer::CompactLog() {
 
 bool SpaceReclaimer::Compact(rocksdb::DB* db, const Span& span) {
   const uint64_t before = HeldBytesOf(db);
-  const uint64_t read = std::min(before, span.bytes + kOverlapBytesMax);
-  const uint64_t written = read - std::min(read, span.gain) + MemoryBytesOf(db);
-  const VolumeSpace space = SpaceOfVolume(parts_.env, parts_.folder);
-  const uint64_t needed = 2 * written + kSpareBytes;
-  const bool lacks_space = space.total_bytes != 0 && space.free_bytes < needed;
-  if (lacks_space && !lacks_space_) {
-    LogInfo("space_reclaimer/lacks_room",
-            {{"gain_bytes", span.gain}, {"needs_free_bytes", needed}});
-  }
-  lacks_space_ = lacks_space;
-  if (stopped_ || lacks_space) {
-    return false;
-  }
-  rocksdb::CompactRangeOptions options;
-  options.exclusive_manual_compaction = false;
-  // Else a file may be moved down whole, with its tombstones.
-  options.bottommost_level_compaction = rocksdb::BottommostLevelCompaction::kForceOptimized;
-  options.canceled = &stopped_;
-  const rocksdb::Slice begin = span.begin;
-  const rocksdb::Slice end = span.end;
-  const rocksdb::Status status = span.end.empty() ? db->CompactRange(options, nullptr, nullptr)
-                                                  : db->CompactRange(options, &begin, &end);
+  const absl::Status status = parts_.space->Compact(
+      db == parts_.log->rocks() ? DiskSpace::Store::kLog : DiskSpace::Store::kData, span.begin,
+      span.end);
+  is_urgent_ = is_urgent_ && status.ok();
   LogInfo("space_reclaimer/compacted", {{"store", db == parts_.log->rocks() ? "log" : "data"},
                                         {"bytes_before", before},
                                         {"bytes_after", HeldBytesOf(db)},

@@ -10,6 +10,7 @@
 
 #include "raft/types.h"
 #include "server/runtime/runtime.h"
+#include "server/storage/disk_space.h"
 
 namespace rocksdb {
 class DB;
@@ -28,8 +29,8 @@ class LogStore;
 //  - compacts a log store that is nearly idle and consists mostly of truncated entries.
 // Tombstones slow down scans, and a queue leaves thousands. So every second it also compacts
 // replicas that have deleted a fifth of their keys and at least kTombstonesMany. Other compactions
-// must gain kGainMin. It works at most a tenth of the time, and only if the volume has space for
-// the output, because a full disk stops the store.
+// must gain kGainMin. It works at most a tenth of the time. While the disk is short of space, it
+// does all of this every second, for smaller gains, and up to half of the time.
 //
 // Owned by the node. It must outlive its loop, which it blocks during a compaction.
 class SpaceReclaimer {
@@ -45,20 +46,24 @@ class SpaceReclaimer {
     Executor* loop;
     DataStore* data;
     const LogStore* log;
-    const rocksdb::Env* env;  // Runtime::env
-    std::string folder;       // a directory on the volume of both stores
+    DiskSpace* space;
   };
 
   explicit SpaceReclaimer(Parts parts);
 
   // Cancels the running compaction and starts no more. Any thread.
-  void Stop() { stopped_ = true; }
+  void Stop() {
+    stopped_ = true;
+    parts_.space->Stop();
+  }
 
  private:
   struct Deletions {
     uint64_t values = 0;
     // `values` when `gain` was estimated. The estimate is repeated after a quarter more deletions.
     uint64_t estimated_at = 0;
+    bool estimated_urgently = false;
+    uint64_t sequence = 0;  // the store's at that time; an older snapshot still holds the values
     uint64_t gain = 0;
   };
   // A key range to compact. Empty bounds mean the whole store.
@@ -80,6 +85,7 @@ class SpaceReclaimer {
   void CompactReplicas(bool thorough);
   // Estimates the bytes that compacting the replica would free, or 0 if too small a share.
   [[nodiscard]] uint64_t GainOf(ReplicaId replica, Deletions* deletions) const;
+  [[nodiscard]] uint64_t GainMin() const;
   void CompactLog();
   bool Compact(rocksdb::DB* db, const Span& span);
 
@@ -88,7 +94,7 @@ class SpaceReclaimer {
   MonotonicTime next_full_poll_;
   std::map<ReplicaId, Deletions> deletions_;
   std::optional<std::vector<Span>> inherited_;  // still to compact; unset until the first search
-  bool lacks_space_ = false;                    // a lack of space has been logged
+  bool is_urgent_ = false;  // in this poll, the disk is short of space and no compaction has failed
   int polls_unflushed_ = 0;
   uint64_t memory_bytes_ = 0;  // the data store's memtable size at the last full poll
   uint64_t log_sequence_ = 0;  // the log store's sequence number at the last full poll

@@ -33,13 +33,15 @@ class SpaceReclaimerTest : public testing::Test {
     if (!reclaimers_.empty()) {
       reclaimers_.back()->Stop();
     }
+    spaces_.push_back(std::make_unique<DiskSpace>(
+        Runtime(), DiskSpace::Options{.folder = folder_.Sub("unknown")}));
+    spaces_.back()->Start(log_->rocks(), data_->rocks());
     reclaimers_.push_back(
         std::make_unique<SpaceReclaimer>(SpaceReclaimer::Parts{.clock = &time_,
                                                                .loop = &loop_,
                                                                .data = data_.get(),
                                                                .log = log_.get(),
-                                                               .env = nullptr,
-                                                               .folder = folder_.Sub("data")}));
+                                                               .space = spaces_.back().get()}));
   }
   std::string Incompressible() {
     std::string bytes(kValueBytes, '\0');
@@ -88,6 +90,7 @@ class SpaceReclaimerTest : public testing::Test {
   std::mt19937_64 random_{1};
   std::unique_ptr<LogStore> log_ = LogStore::Open({.path = folder_.Sub("log")}).value();
   std::unique_ptr<DataStore> data_;
+  std::vector<std::unique_ptr<DiskSpace>> spaces_;
   std::vector<std::unique_ptr<SpaceReclaimer>> reclaimers_;
 };
 

@@ -18,10 +18,12 @@ absl::Status InvalidSnapshot(std::string_view why) {
 
 }  // namespace
 
-StagedSnapshot::StagedSnapshot(const rocksdb::Options& options, std::string path, ReplicaId replica)
+StagedSnapshot::StagedSnapshot(const rocksdb::Options& options, std::string path, ReplicaId replica,
+                               DiskSpace* space)
     : options_(options),
       path_(std::move(path)),
       replica_(replica),
+      space_(space),
       writer_(rocksdb::EnvOptions(options), options) {}
 
 StagedSnapshot::~StagedSnapshot() { (void)options_.env->DeleteFile(path_); }
@@ -37,6 +39,13 @@ absl::Status StagedSnapshot::Begin() {
 }
 
 absl::Status StagedSnapshot::Add(std::string_view content) {
+  if (space_ != nullptr) {
+    if (absl::Status fits = space_->CheckSnapshotFits(replica_, writer_.FileSize(),
+                                                      pending_.size() + content.size());
+        !fits.ok()) {
+      return fits;
+    }
+  }
   checksum_.Update(content);
   pending_.append(content);
   size_t read = 0;

@@ -11,6 +11,7 @@
 #include "absl/status/status.h"
 #include "internal/v1/command.pb.h"
 #include "raft/types.h"
+#include "server/storage/disk_space.h"
 #include "server/storage/replica_snapshot.h"
 
 namespace quorate {
@@ -24,7 +25,8 @@ namespace quorate {
 // and blocks on the disk.
 class StagedSnapshot {
  public:
-  StagedSnapshot(const rocksdb::Options& options, std::string path, ReplicaId replica);
+  StagedSnapshot(const rocksdb::Options& options, std::string path, ReplicaId replica,
+                 DiskSpace* space);
   ~StagedSnapshot();
   StagedSnapshot(const StagedSnapshot&) = delete;
   StagedSnapshot& operator=(const StagedSnapshot&) = delete;
@@ -50,6 +52,7 @@ class StagedSnapshot {
   const rocksdb::Options options_;
   const std::string path_;
   const ReplicaId replica_;
+  DiskSpace* const space_;  // may be null
   rocksdb::SstFileWriter writer_;
   StreamChecksum checksum_;
   std::string pending_;  // the start of a record whose end has not arrived

@@ -19,6 +19,8 @@ struct Options;
 
 namespace quorate {
 
+class DiskSpace;
+
 struct StoreOptions {
   // The store's directory. It is created if missing, but its parent must exist.
   std::string path{};
@@ -29,10 +31,12 @@ struct StoreOptions {
   size_t cache_bytes = size_t{64} << 20;
   // The memtable size at which RocksDB writes an SST file.
   size_t write_buffer_bytes = size_t{64} << 20;
-  // How many compactions may run at once. The stores of a process share the threads.
+  // How many compactions may run at once.
   size_t compaction_jobs = 1;
   // Called last on the finished options; the simulator makes RocksDB deterministic here.
   std::function<void(rocksdb::Options&)> adjust{};
+  // It must outlive the store. If null, nothing keeps the store from filling its disk.
+  DiskSpace* space = nullptr;
 };
 
 }  // namespace quorate

@@ -61,6 +61,7 @@ class FakeReplicaHost final : public ReplicaHost {
       on_replicas();
     }
   }
+  void SetImpaired(ImpairedNodes /*nodes*/) override {}
   void SetFeatureLevel(uint32_t level) override { feature_level = level; }
   void HandOverLeadership(absl::AnyInvocable<void()> done) override { done(); }
   void TransferLeadership(GroupId group, NodeId /*node*/, CallOptions /*terms*/,

@@ -90,6 +90,7 @@ quorate_python_test(snapshot_test)
 quorate_python_test(staleness_test ALONE)
 quorate_python_test(tasks_test)
 quorate_python_test(tls_test GRPC SECONDS 30)
+quorate_python_test(pressure_test SECONDS 40)
 quorate_python_test(troubles_test SECONDS 65)
 # Whichever is first fetches promtool.
 set_tests_properties(integration.metrics_test integration.troubles_test PROPERTIES RESOURCE_LOCK promtool)

@@ -183,7 +183,7 @@ class MachineTest(ClusterTest):
         subprocess.run(["mount", "-t", "tmpfs", "-o", "size=2g", "none", disk], check=True)
         self.addCleanup(subprocess.run, ["umount", "--lazy", disk], check=True)
         node.data_dir = os.path.join(disk, "data")
-        nodes.start_and_init()
+        nodes.start_and_init("--ballast-bytes-max", "0")
         nodes.create_keyspace("t", "--partitions", "1")
         self.assert_code(DONE, nodes.kvctl_again("put", "t", "before", "v"))
 
@@ -194,12 +194,13 @@ class MachineTest(ClusterTest):
             subprocess.run(["mount", "--options-mode", "ignore", "-o", f"remount,size={size}", disk], check=True)
 
         def is_stopped():
-            nodes.kvctl("put", "t", "large", "-", stdin=os.urandom(1 << 20), timeout=1)
+            resize(0)  # again, since the node frees space by itself
+            nodes.kvctl("keyspace", "create", f"k{time.monotonic_ns()}", "--replicas", "1", timeout=1)
             return "No space left" in node.get("/readyz")[1]
 
         def files():
-            return {os.path.join(folder, name) for folder, _, names in os.walk(disk) for name in names}
-        resize(1 << 20)
+            return {os.path.join(folder, name) for folder, _, names in os.walk(disk) for name in names
+                    if not name.startswith("OPTIONS")}  # the sizes of buffers follow the disk
         wait_until(is_stopped, PATIENCE_S, "it notices")
         before = files()
         resize(2 << 30)

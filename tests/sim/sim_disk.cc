@@ -306,6 +306,20 @@ DiskError SimDisk::Create(uint64_t life, const std::string& path, InodePtr* file
   return DiskError::kOk;
 }
 
+uint64_t SimDisk::FreeBytes() const {
+  uint64_t used = foreign_bytes_;
+  std::set<const Inode*> counted;  // a file may have two names
+  for (const auto& [path, file] : names_) {
+    used += counted.insert(file.get()).second ? file->bytes.size() : 0;
+  }
+  return size_ - std::min(size_, used);
+}
+
+void SimDisk::LeaveFree(std::optional<uint64_t> bytes) {
+  foreign_bytes_ = 0;
+  foreign_bytes_ = FreeBytes() - std::min(FreeBytes(), bytes.value_or(UINT64_MAX));
+}
+
 DiskError SimDisk::Append(uint64_t life, const std::string& path, Inode& file,
                           std::string_view bytes) {
   if (const DiskError error = Begin("disk/append", life, path, bytes.size());
@@ -314,6 +328,12 @@ DiskError SimDisk::Append(uint64_t life, const std::string& path, Inode& file,
   }
   if (const DiskError error = WriteError(path); error != DiskError::kOk) {
     return error;
+  }
+  // Counting the files is not worth it until that much has been written at all.
+  if (size_ != 0 && foreign_bytes_ + (2 * counts_.bytes_written) + bytes.size() > size_ &&
+      bytes.size() > FreeBytes()) {
+    ++counts_.writes_without_space;
+    return DiskError::kNoSpace;
   }
   ++counts_.writes;
   counts_.bytes_written += bytes.size();

@@ -75,6 +75,7 @@ struct DiskCounts {
   uint64_t bytes_read = 0;
   uint64_t writes = 0;
   uint64_t bytes_written = 0;
+  uint64_t writes_without_space = 0;
   uint64_t syncs = 0;
   uint64_t lied_syncs = 0;  // of files: reported success and made nothing durable
   uint64_t bytes_lost = 0;  // by power losses
@@ -128,6 +129,15 @@ class SimDisk {
   [[nodiscard]] bool slowed() const { return slowness_ > 1 || extra_log_sync_ > Duration(0); }
   // Of what does not change the disk.
   void CountRead(size_t bytes);
+
+  // --- Space ---
+  // Gives the disk a size, beyond which writes fail. 0: it is endless, and its size is unknown.
+  void SetSize(uint64_t bytes) { size_ = bytes; }
+  // Lets another program's files take all but this much of the free space. Unset removes them.
+  void LeaveFree(std::optional<uint64_t> bytes);
+  [[nodiscard]] bool squeezed() const { return foreign_bytes_ > 0; }
+  [[nodiscard]] uint64_t size() const { return size_; }
+  [[nodiscard]] uint64_t FreeBytes() const;
 
   // --- Faults of a running disk ---
   // The next `count` fsyncs of files fail.
@@ -230,6 +240,8 @@ class SimDisk {
   const double own_slowness_;
   double slowness_ = 1;
   Duration extra_log_sync_{};
+  uint64_t size_ = 0;
+  uint64_t foreign_bytes_ = 0;
   uint64_t life_ = 1;
   bool frozen_ = false;
   uint64_t crash_in_ = 0;

@@ -46,6 +46,7 @@ constexpr Duration kJobDelayMax = std::chrono::milliseconds(5);
 SimEnv::SimEnv(SimScheduler* scheduler, const SimClock* clock, SimDisk* disk, uint32_t node)
     : EnvWrapper(rocksdb::NewCompositeEnv(std::make_shared<SimFileSystem>(disk))),
       scheduler_(scheduler),
+      disk_(disk),
       node_(node),
       random_(scheduler->RandomFor("rocksdb", node, scheduler->Now())),
       self_(std::make_shared<SimEnv*>(this)) {

@@ -11,6 +11,7 @@
 #include <memory>
 #include <string>
 
+#include "server/runtime/volume.h"
 #include "tests/sim/sim_clock.h"
 #include "tests/sim/sim_disk.h"
 #include "tests/sim/sim_scheduler.h"
@@ -25,12 +26,15 @@ namespace quorate::sim {
 //
 // After a crash the owner destroys the RocksDB objects; their jobs still run, on a disk that
 // refuses every change.
-class SimEnv final : public rocksdb::EnvWrapper, private WaitHelper {
+class SimEnv final : public rocksdb::EnvWrapper, public SizedVolumes, private WaitHelper {
  public:
   SimEnv(SimScheduler* scheduler, const SimClock* clock, SimDisk* disk, uint32_t node);
   ~SimEnv() override;
 
   const char* Name() const override { return "QuorateSimEnv"; }
+  [[nodiscard]] VolumeSpace SpaceAt(const std::string& /*directory*/) const override {
+    return {.total_bytes = disk_->size(), .free_bytes = disk_->FreeBytes()};
+  }
 
   // While paused no job begins by itself.
   void Pause() { paused_ = true; }
@@ -87,6 +91,7 @@ class SimEnv final : public rocksdb::EnvWrapper, private WaitHelper {
   bool RunOneJob(bool flushes_first = false);
 
   SimScheduler* const scheduler_;
+  const SimDisk* const disk_;
   const uint32_t node_;
   SeededRandom random_;
   bool paused_ = false;

@@ -30,8 +30,15 @@ std::vector<WaitHelper*>& Helpers() {
 
 bool HelpOnce() {
   const std::vector<WaitHelper*> helpers = Helpers();
-  return std::any_of(helpers.begin(), helpers.end(),
-                     [](WaitHelper* helper) { return helper->HelpOnce(); });
+  const auto helped = std::find_if(helpers.begin(), helpers.end(),
+                                   [](WaitHelper* helper) { return helper->HelpOnce(); });
+  if (helped == helpers.end()) {
+    return false;
+  }
+  // In turn, because a compaction that does not fit its disk is scheduled again without end.
+  std::erase(Helpers(), *helped);
+  Helpers().push_back(*helped);
+  return true;
 }
 
 // Lets go of the mutex, as a wait does, and runs a job. False when there was none.

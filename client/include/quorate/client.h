@@ -114,6 +114,9 @@ class Client {
   // Starts moving all replicas off a node. With `undo`, the node may hold replicas again.
   [[nodiscard]] DrainNodeResult DrainNode(uint64_t node_id, bool undo,
                                           const AdminOptions& options = {});
+  // Makes a node hand over its leaders, and keep its replicas. With `undo`, it may lead again.
+  [[nodiscard]] DrainNodeResult DrainLeaders(uint64_t node_id, bool undo,
+                                             const AdminOptions& options = {});
   // Asks the leader at `address` to hand the partition to `to.to_node`. Sent once, like Init.
   [[nodiscard]] TransferLeaderResult TransferLeader(const std::string& address,
                                                     const PartitionMove& to,

@@ -16,14 +16,15 @@ namespace quorate::client {
 
 struct Node {
   uint64_t id = 0;
-  std::string address;         // host:port for clients
-  std::string peer_address;    // host:port for other nodes
-  std::string http_address;    // host:port of metrics and health
-  std::string zone;            // a path such as "region/zone"; may be empty
-  uint32_t weight = 1;         // share of the data relative to other nodes
-  bool drained = false;        // its replicas are moved away, and it gets no new ones
-  bool removed = false;        // declared permanently lost
-  uint32_t feature_level = 0;  // a feature is available once all nodes have its level
+  std::string address;           // host:port for clients
+  std::string peer_address;      // host:port for other nodes
+  std::string http_address;      // host:port of metrics and health
+  std::string zone;              // a path such as "region/zone"; may be empty
+  uint32_t weight = 1;           // share of the data relative to other nodes
+  bool drained = false;          // its replicas are moved away, and it gets no new ones
+  bool removed = false;          // declared permanently lost
+  uint32_t feature_level = 0;    // a feature is available once all nodes have its level
+  bool leaders_drained = false;  // it leads only where no other replica can
 };
 
 enum class Replication : uint8_t { kDefault, kRaft, kQuorum };
@@ -209,7 +210,11 @@ struct NodeStatus {
   uint64_t failures_total = 0;
   uint64_t disk_total_bytes = 0;  // of the volume that holds its data; 0: unknown
   uint64_t disk_free_bytes = 0;
-  bool store_failed = false;  // all its replicas have stopped
+  bool store_failed = false;       // all its replicas have stopped
+  bool disk_full = false;          // it stores no more values
+  bool disk_exhausted = false;     // its replicas take no writes at all
+  std::string slow_reason{};       // why it has given up its leaders; empty if it is not slow
+  std::string overloaded_queue{};  // where requests wait too long; empty if nowhere
 };
 
 // kOwner is a replica of a quorum keyspace, which has no leaders.

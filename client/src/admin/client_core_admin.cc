@@ -153,6 +153,14 @@ void ClientCore::DrainNode(uint64_t node_id, bool undo, const AdminOptions& opti
   CallAdmin(/*address=*/"", std::move(request), options, std::move(handler), FillDrain);
 }
 
+void ClientCore::DrainLeaders(uint64_t node_id, bool undo, const AdminOptions& options,
+                              Handler<DrainNodeResult> handler) {
+  kv::v1::DrainNodeRequest request;
+  request.set_leaders_of(node_id);
+  request.set_undo(undo);
+  CallAdmin(/*address=*/"", std::move(request), options, std::move(handler), FillDrain);
+}
+
 void ClientCore::RemoveNode(uint64_t node_id, const AdminOptions& options,
                             Handler<DrainNodeResult> handler) {
   kv::v1::DrainNodeRequest request;

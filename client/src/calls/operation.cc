@@ -231,6 +231,7 @@ void Operation::OnSilence(bool node_lives) {
 void Operation::OnAttemptEnd(const Target& target, const absl::Status& status) {
   if (status.ok()) {
     parts_->router->NoteServed(route_, target);
+    parts_->retry_budget.NoteSuccess(spec_.keyspace, spec_.bytes, *parts_->clock);
     NoteRoundTrip(target);
     EndDone();
     return;
@@ -287,7 +288,13 @@ void Operation::OnFailure(const Target& target, const absl::Status& status) {
     EndAtDeadline();
     return;
   }
-  ActOn(decision, status, std::chrono::milliseconds(end.retry_delay_ms));
+  Duration advice = std::chrono::milliseconds(end.retry_delay_ms);
+  if (!spec_.urgent &&
+      (end.reason == kv::v1::REASON_QUEUE_FULL || end.reason == kv::v1::REASON_MEMORY_PRESSURE)) {
+    advice = std::max(advice, parts_->retry_budget.Take(spec_.keyspace, spec_.bytes,
+                                                        parts_->clock->Now(), spec_.deadline));
+  }
+  ActOn(decision, status, advice);
 }
 
 void Operation::ActOn(const Decision& decision, const absl::Status& status, Duration advice) {

@@ -13,6 +13,7 @@
 #include "client/src/calls/attempt_timeouts.h"
 #include "client/src/calls/public_reason.h"
 #include "client/src/calls/request_ids.h"
+#include "client/src/calls/retry_budget.h"
 #include "client/src/calls/retry_policy.h"
 #include "client/src/calls/stale_read_detector.h"
 #include "client/src/calls/wait_list.h"
@@ -40,6 +41,7 @@ struct CoreParts {
   std::shared_ptr<AttemptTimeouts> attempt_timeouts;
   std::shared_ptr<StaleReadDetector> stale_read_detector;
   std::shared_ptr<WaitList> wait_list;
+  RetryBudget retry_budget;
   std::atomic<bool> closed{false};
   bool short_lived = false;
   std::function<void(const Retry& retry)> on_retry;
@@ -100,6 +102,8 @@ struct OperationSpec {
   bool write = false;
   bool repeatable = true;
   bool bulk = false;  // see MethodOptions
+  // It may renew or release a lock, so the RetryBudget does not delay it.
+  bool urgent = false;
   // The operation writes keys, and gets a request id when first sent.
   bool named = false;
   // The request names the epoch that it is based on, so a stale epoch is returned, not retried.

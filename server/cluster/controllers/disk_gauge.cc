@@ -1,5 +1,6 @@
 #include "server/cluster/controllers/disk_gauge.h"
 
+#include <algorithm>
 #include <chrono>
 #include <utility>
 
@@ -18,6 +19,9 @@ void DiskGauge::Tick() {
   auto view = parts_.view->Get();
   if (view == nullptr) {
     return;
+  }
+  if (parts_.space != nullptr) {
+    parts_.space->Refresh();
   }
   Publish(view->self());
   const bool with_sizes = SizesAreDue(*view);
@@ -58,17 +62,23 @@ std::shared_ptr<const ReplicaBytes> DiskGauge::MeasureSizes(const ClusterView& v
 }
 
 void DiskGauge::Publish(NodeId self) const {
-  parts_.liveness->SetDisk(self, {.total_bytes = space_.total_bytes,
-                                  .free_bytes = space_.free_bytes,
-                                  .failed = !parts_.host->StoreHealth().ok(),
-                                  .data_bytes = data_bytes_});
+  parts_.liveness->SetDisk(
+      self, {.total_bytes = space_.total_bytes,
+             .free_bytes = space_.free_bytes,
+             .failed = !parts_.host->StoreHealth().ok(),
+             .data_bytes = data_bytes_,
+             .state = parts_.space == nullptr ? DiskState() : parts_.space->state()});
 }
 
 void DiskGauge::OnHeartbeat(const internal::v1::Envelope& envelope) const {
   const internal::v1::DiskReport& reported = envelope.heartbeat().disk();
-  parts_.liveness->SetDisk(NodeId(envelope.from_node()), {.total_bytes = reported.total_bytes(),
-                                                          .free_bytes = reported.free_bytes(),
-                                                          .failed = reported.failed()});
+  const uint32_t level = std::min(reported.level(), static_cast<uint32_t>(DiskLevel::kExhausted));
+  parts_.liveness->SetDisk(
+      NodeId(envelope.from_node()),
+      {.total_bytes = reported.total_bytes(),
+       .free_bytes = reported.free_bytes(),
+       .failed = reported.failed(),
+       .state = {.level = static_cast<DiskLevel>(level), .lasting = reported.lasting()}});
 }
 
 }  // namespace quorate

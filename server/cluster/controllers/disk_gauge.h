@@ -15,6 +15,7 @@
 #include "server/replication/replica_host.h"
 #include "server/runtime/runtime.h"
 #include "server/runtime/volume.h"
+#include "server/storage/disk_space.h"
 
 namespace quorate {
 
@@ -37,6 +38,7 @@ class DiskGauge {
     const ReplicaHost* host;
     const PublishedView* view;
     Liveness* liveness;
+    DiskSpace* space;  // may be null
   };
 
   DiskGauge(const Runtime& runtime, const Parts& parts, Disk disk)

@@ -35,7 +35,10 @@ class StewardDisksTest : public ::testing::Test {
     liveness_ = std::make_unique<Liveness>(&node_->time, std::chrono::seconds(3));
     gauge_ = std::make_unique<DiskGauge>(
         node_->runtime,
-        DiskGauge::Parts{.host = &node_->host, .view = &node_->view, .liveness = liveness_.get()},
+        DiskGauge::Parts{.host = &node_->host,
+                         .view = &node_->view,
+                         .liveness = liveness_.get(),
+                         .space = nullptr},
         DiskGauge::Disk{.folder = node_->folder.Sub("log"),
                         .bytes_of = [](ReplicaId replica) { return replica.value(); }});
     placement_controller_ = std::make_unique<PlacementController>(

@@ -29,6 +29,11 @@ void ClusterStateGossip::SendHeartbeats(const ClusterView* view,
   heartbeat->mutable_disk()->set_total_bytes(disk.total_bytes);
   heartbeat->mutable_disk()->set_free_bytes(disk.free_bytes);
   heartbeat->mutable_disk()->set_failed(disk.failed);
+  heartbeat->mutable_disk()->set_level(static_cast<uint32_t>(disk.state.level));
+  heartbeat->mutable_disk()->set_lasting(disk.state.lasting);
+  if (parts_.load != nullptr) {
+    *heartbeat->mutable_load() = *parts_.load;
+  }
   PeerRoutes* const routes = parts_.messenger->routes();
   if (routes != nullptr) {
     for (const NodeId heard : routes->Renew(parts_.own->id())) {

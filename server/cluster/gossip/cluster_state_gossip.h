@@ -40,7 +40,8 @@ class ClusterStateGossip {
     const Readiness* readiness;
     Liveness* liveness;
     StatePublisher* publisher;
-    AuthorizedWrites* authorized_writes = nullptr;  // if null, no access epoch is reported
+    AuthorizedWrites* authorized_writes = nullptr;   // if null, no access epoch is reported
+    const internal::v1::LoadReport* load = nullptr;  // if null, none is reported
   };
 
   ClusterStateGossip(const Runtime& runtime, const Parts& parts, const MembershipTiming& timing)

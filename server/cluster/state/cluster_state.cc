@@ -126,7 +126,9 @@ absl::Status ApplyUpsertNode(ClusterState* state, const NodeRecord& record) {
     // The operator sets these flags. A node's own announcement must not change them.
     const bool drained = found->node().drained();
     const bool removed = found->node().removed();
+    const bool leaders_drained = found->node().leaders_drained();
     *found = record;
+    found->mutable_node()->set_leaders_drained(leaders_drained);
     found->mutable_node()->set_node_id(node_id);
     found->mutable_node()->set_drained(drained);
     found->mutable_node()->set_removed(removed);

@@ -532,6 +532,12 @@ absl::Status ApplySetNodeState(ClusterState* state, const internal::v1::SetNodeS
       continue;
     }
     kv::v1::Node& node = *record.mutable_node();
+    if (change.has_leaders_drained()) {
+      state->set_epoch(state->epoch() +
+                       (node.leaders_drained() != change.leaders_drained() ? 1 : 0));
+      node.set_leaders_drained(change.leaders_drained());
+      return absl::OkStatus();
+    }
     if (node.removed() && !change.removed() && !change.drained()) {
       return InvalidField("undo",
                           fmt::format("node {} was removed: wipe its directory and let it join "

@@ -4,6 +4,8 @@
 
 #include <cstdint>
 
+#include "server/runtime/disk_state.h"
+
 namespace quorate {
 
 struct ReportedDisk {
@@ -13,6 +15,7 @@ struct ReportedDisk {
   bool failed = false;
   // Size of the data directory. A node knows only its own; 0: unknown.
   uint64_t data_bytes = 0;
+  DiskState state{};
 
   friend bool operator==(const ReportedDisk&, const ReportedDisk&) = default;
 };

@@ -93,6 +93,7 @@ void Applier::Submit(std::vector<ApplyWork> work) {
     if (std::exchange(scheduled_, true)) {
       return;
     }
+    scheduled_at_ = context_->Now();
   }
   loop_->Post([self = shared_from_this()] { self->Drain(); });
 }
@@ -137,6 +138,7 @@ void Applier::Drain() {
     MutexLock lock(&inbox_mutex_);
     work.swap(inbox_);
     scheduled_ = false;
+    context_->runtime.pressure->Record(Pressure::Queue::kApply, scheduled_at_, context_->Now());
   }
   gate_.Run([&] { Turn(std::move(work), raft::LogIndex()); });
 }

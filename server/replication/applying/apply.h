@@ -104,6 +104,7 @@ class Applier : public std::enable_shared_from_this<Applier> {
 
   Mutex inbox_mutex_;
   std::vector<ApplyWork> inbox_ ABSL_GUARDED_BY(inbox_mutex_);
+  MonotonicTime scheduled_at_ ABSL_GUARDED_BY(inbox_mutex_);
   bool scheduled_ ABSL_GUARDED_BY(inbox_mutex_) = false;
 
   // Only the apply loop uses the members below.

@@ -1,4 +1,7 @@
 #include "server/replication/applying/command_keys.h"
+#include "server/replication/applying/sibling_set.h"
+
+#include <algorithm>
 
 namespace quorate {
 namespace {
@@ -48,6 +51,23 @@ CommandKeys KeysReadBy(const internal::v1::Command& command, bool with_plain_put
     keys.push_back(record.key());
   }
   return keys;
+}
+
+bool StoresValue(const internal::v1::Command& command) {
+  const auto merges_value = [](const internal::v1::MergeCommand& merge) {
+    constexpr size_t kSiblingTombstoneBytesMax = 1024;
+    if (!merge.siblings() || merge.value().size() > kSiblingTombstoneBytesMax) {
+      return !merge.deleted();
+    }
+    const auto set = SiblingSet::FromRecord(merge.value());
+    return !set.ok() || !set->values().empty();
+  };
+  const auto puts = [](const auto& step) { return step.has_put() || step.has_increment(); };
+  return puts(command) || std::ranges::any_of(command.batch().steps(), puts) ||
+         (command.has_merge() && merges_value(command.merge())) ||
+         std::ranges::any_of(command.merges().merges(), merges_value) ||
+         (command.has_sibling_write() && !command.sibling_write().deleted()) ||
+         !command.load().records().empty() || !command.copy().records().empty();
 }
 
 }  // namespace quorate

@@ -34,6 +34,9 @@ using CommandKeys = absl::InlinedVector<std::string_view, 1>;
          (command.has_copy() && command.copy().kind() != internal::v1::CopyCommand::KIND_LOAD);
 }
 
+// Returns whether the command may add to the stored data, and not only delete or change some.
+[[nodiscard]] bool StoresValue(const internal::v1::Command& command);
+
 }  // namespace quorate
 
 #endif  // SERVER_REPLICATION_APPLYING_COMMAND_KEYS_H_

@@ -80,6 +80,7 @@ void OpenRequest::Refuse(const Refusal& refusal) {
   detail.set_reason(refusal.reason);
   detail.set_outcome(OutcomeNow());
   detail.set_retry_delay_ms(refusal.retry_delay_ms);
+  detail.set_field(std::string(refusal.field));
   if (!refusal.leader_node.IsZero()) {
     detail.mutable_leader()->set_node_id(refusal.leader_node.value());
   }

@@ -31,6 +31,7 @@ struct Refusal {
   std::string message;
   NodeId leader_node{};         // for NOT_LEADER; the service adds the address
   uint32_t retry_delay_ms = 0;  // 0: no advice
+  std::string_view field{};     // a literal
 };
 // Returns the refusal of a replica that `fault` has taken out of service.
 [[nodiscard]] Refusal Quarantined(std::string_view fault);

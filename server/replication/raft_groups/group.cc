@@ -48,9 +48,11 @@ Refusal QueueFull(std::string message) {
 
 }  // namespace
 
-Group::Group(HostContext* context, DeadlineQueue* deadlines, std::shared_ptr<AppliedSink> worker,
-             ReplicaSpec spec, RecoveredReplica replica, MonotonicTime now)
+Group::Group(HostContext* context, DeadlineQueue* deadlines, const ImpairedNodes* impaired,
+             std::shared_ptr<AppliedSink> worker, ReplicaSpec spec, RecoveredReplica replica,
+             MonotonicTime now)
     : context_(context),
+      impaired_(impaired),
       worker_(std::move(worker)),
       spec_(std::move(spec)),
       log_(std::move(replica.log)),
@@ -65,7 +67,7 @@ Group::Group(HostContext* context, DeadlineQueue* deadlines, std::shared_ptr<App
       reads_(deadlines),
       lock_waiters_(deadlines),
       pause_(&context->metrics),
-      leadership_(context, deadlines),
+      leadership_(context, deadlines, impaired),
       snapshots_(context->snapshots),
       log_compaction_(spec_.group, context->options, &context->retained_logs),
       samples_(context->notes, spec_.group, raft::LogIndex(state_->meta().applied_index())),
@@ -108,8 +110,9 @@ void Group::UpdateSpec(ReplicaSpec spec) {
 // ---- What comes in.
 
 void Group::Step(const raft::Message& message, MonotonicTime now) {
-  if (InService()) {
+  if (InService() && TakeSpace(message)) {
     node_.Step(message, now);
+    leader_heard_ = message.from == node_.leader() ? now : leader_heard_;
   }
 }
 
@@ -119,6 +122,10 @@ void Group::Tick(MonotonicTime now) {
   }
   const bool led = IsLeader();
   backlog_.Tick();
+  const Pressure& pressure = *context_->runtime.pressure;
+  node_.ExpectLateMessages(led ? pressure.MayDelayMessages(now)
+                               : pressure.HasStalled(now) &&
+                                     now - leader_heard_ < context_->options.election_timeout_max);
   node_.Tick(now);
   if (led && !IsLeader()) {
     leadership_.ReportStepDown(spec_, node_.DiskLagsBehind()
@@ -139,6 +146,7 @@ void Group::Tick(MonotonicTime now) {
       }
     }
     leadership_.YieldIfDamaged(spec_, &node_, now);
+    leadership_.YieldIfImpaired(spec_, &node_, now, [&] { LogTime(now); });
   }
   if (ticks_ % kTicksBetweenLogChecks == 0) {
     Maintain(now);
@@ -157,13 +165,7 @@ bool Group::MustStayAwake() const {
       pause_.HoldsWrites() || HasStrayed(spec_, node_.configuration())) {
     return true;
   }
-  // Stay awake until the preferred leader leads again; see ReturnToPreferred.
-  const ReplicaId wanted = spec_.members.empty() ? ReplicaId() : spec_.members.front().first;
-  if (wanted.IsZero() || wanted == spec_.self) {
-    return false;
-  }
-  const std::vector<ReplicaId>& voters = node_.configuration().voters;
-  return std::find(voters.begin(), voters.end(), wanted) != voters.end();
+  return HasBetterLeader(spec_, node_.configuration(), *impaired_);
 }
 
 void Group::Maintain(MonotonicTime now) {
@@ -175,23 +177,6 @@ void Group::Maintain(MonotonicTime now) {
   }
   if (InService()) {
     TruncateLog(status, now);
-  }
-}
-
-void Group::TruncateLog(const raft::RaftStatus& status, MonotonicTime now) {
-  // After the status: a snapshot that is opened from now on has all that was applied then.
-  const bool sends_snapshot = slot_->snapshots_open > 0;
-  const raft::LogIndex last =
-      log_compaction_.Poll(status,
-                           {.log_bytes = log_->ByteSize(),
-                            .last_by_size = log_->LastBefore(context_->options.log_keep_bytes),
-                            .flushed = context_->data->FlushedIndex(spec_.self),
-                            .sends_snapshot = sends_snapshot,
-                            .moves = spec_.moving && IsLeader()},
-                           now);
-  if (!last.IsZero() && node_.CompactTo(last)) {
-    log_compaction_.Drop(last);
-    LogDebug("replica/log_cut", {{"group", spec_.group.value()}, {"behind", last.value()}});
   }
 }
 
@@ -230,7 +215,7 @@ std::optional<Refusal> Group::WhyNotWritten(const WriteRequest& write) const {
                                           context_->options.log_bytes_max),
                    .retry_delay_ms = kLogFullDelayMs};
   }
-  return std::nullopt;
+  return TakeSpace(write);
 }
 
 void Group::ProposeGathered(MonotonicTime now) {
@@ -313,7 +298,7 @@ void Group::HandOver(std::shared_ptr<void> under_way, MonotonicTime now) {
   ProposeGathered(now);
   if (InService()) {
     LogTime(now);
-    leadership_.HandOver(std::move(under_way), &node_, now);
+    leadership_.HandOver(spec_, std::move(under_way), &node_, now);
   }
 }
 
@@ -575,8 +560,10 @@ void Group::AllowAppends(const AppendBudget& budget) {
     return;
   }
   for (const auto& [member, node] : spec_.members) {
+    // An exhausted node drops commands, but may take the empty entry that lets a leader serve
+    // reads.
     if (member != spec_.self) {
-      node_.AllowAppends(member, budget.Allowance(spec_.group, node));
+      node_.AllowAppends(member, IsExhausted(node) ? 1 : budget.Allowance(spec_.group, node));
     }
   }
 }
@@ -587,7 +574,7 @@ void Group::ReportInflight(AppendBudget* budget) const {
     for (const raft::InflightAppends& follower : node_.UnderWay()) {
       // Nothing is sent to a follower whose node is unknown.
       const NodeId node = NodeOf(follower.follower);
-      if (!node.IsZero() && (follower.bytes > 0 || follower.held_back)) {
+      if (!node.IsZero() && !IsExhausted(node) && (follower.bytes > 0 || follower.held_back)) {
         parts.push_back({.node = node, .bytes = follower.bytes, .held_back = follower.held_back});
       }
     }

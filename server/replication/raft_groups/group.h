@@ -43,8 +43,9 @@ class AppendBudget;
 // call returns.
 class Group : public std::enable_shared_from_this<Group> {
  public:
-  Group(HostContext* context, DeadlineQueue* deadlines, std::shared_ptr<AppliedSink> worker,
-        ReplicaSpec spec, RecoveredReplica replica, MonotonicTime now);
+  Group(HostContext* context, DeadlineQueue* deadlines, const ImpairedNodes* impaired,
+        std::shared_ptr<AppliedSink> worker, ReplicaSpec spec, RecoveredReplica replica,
+        MonotonicTime now);
 
   void Step(const raft::Message& message, MonotonicTime now);
   void Tick(MonotonicTime now);
@@ -81,6 +82,8 @@ class Group : public std::enable_shared_from_this<Group> {
   void Expire(MonotonicTime now);
   // Gives the same replica a newer placement: its peers' nodes and the target membership.
   void UpdateSpec(ReplicaSpec spec);
+  // Call it when the worker's ImpairedNodes have changed.
+  void OnImpairedChanged(MonotonicTime now);
   // Returns whether a snapshot from the leader of that term is acceptable (see SnapshotInstaller).
   [[nodiscard]] bool TakesSnapshot(raft::Term leader_term) const;
   void OnSnapshotArrived(ArrivedSnapshot arrived, MonotonicTime now);
@@ -112,7 +115,12 @@ class Group : public std::enable_shared_from_this<Group> {
   [[nodiscard]] NodeId NodeOf(ReplicaId replica) const;
   // Returns whether work outside the Raft core still needs ticks to progress.
   [[nodiscard]] bool MustStayAwake() const;
-  void TruncateLog(const raft::RaftStatus& status, MonotonicTime now);
+  // These keep the disk from filling (group_space.cc).
+  void TruncateLog(raft::RaftStatus status, MonotonicTime now);
+  [[nodiscard]] bool IsExhausted(NodeId node) const;
+  [[nodiscard]] bool TakeSpace(const raft::Message& message) const;
+  [[nodiscard]] std::optional<Refusal> TakeSpace(const WriteRequest& write) const;
+  [[nodiscard]] std::optional<Refusal> WhyNoMajorityBelow(DiskLevel level, size_t bytes) const;
   void SetFault(std::string fault, bool damaged, MonotonicTime now);
   void OnRoleChanged();
 
@@ -152,6 +160,7 @@ class Group : public std::enable_shared_from_this<Group> {
   void PublishQuiet(MonotonicTime now);
 
   HostContext* const context_;
+  const ImpairedNodes* const impaired_;
   const std::shared_ptr<AppliedSink> worker_;
   ReplicaSpec spec_;
   const std::shared_ptr<GroupLog> log_;
@@ -167,6 +176,7 @@ class Group : public std::enable_shared_from_this<Group> {
   // always synced, since it must survive a power loss even if the data does not.
   std::optional<raft::LogIndex> fence_index_;
   int ticks_ = 0;
+  MonotonicTime leader_heard_;
 
   CommandTimes times_;
   ExpiryPace expiry_;

@@ -60,6 +60,11 @@ class ReplicaHostImpl final : public ReplicaHost {
   }
   void SetReplicas(std::vector<ReplicaSpec> specs) override { replicas_->Set(std::move(specs)); }
   void SetFeatureLevel(uint32_t level) override { context_->feature_level = level; }
+  void SetImpaired(ImpairedNodes nodes) override {
+    for (const auto& worker : workers_) {
+      worker->Enqueue(Worker::Control([nodes](Worker& on) { on.SetImpaired(nodes); }));
+    }
+  }
   void HandOverLeadership(absl::AnyInvocable<void()> done) override;
   void TransferLeadership(GroupId group, NodeId node, CallOptions options,
                           absl::AnyInvocable<void(absl::Status)> done) override {

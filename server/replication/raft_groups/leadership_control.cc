@@ -12,13 +12,27 @@ namespace {
 
 bool Leads(const raft::RaftNode& node) { return node.role() == raft::Role::kLeader; }
 
-// False: nobody can take over, or another transfer is under way.
-bool TransferToBestVoter(raft::RaftNode* node, MonotonicTime now) {
-  const ReplicaId next = node->TransferCandidate();
-  return !next.IsZero() && node->TransferLeadership(next, now).ok();
+// A transfer that fails has refused writes for an election timeout, so the next waits this many.
+constexpr int kTimeoutsBetweenYields = 8;
+
+auto RankOf(ReplicaId replica, const ReplicaSpec& spec, const ImpairedNodes& impaired) {
+  const auto member =
+      std::ranges::find(spec.members, replica, &std::pair<ReplicaId, NodeId>::first);
+  return (member == spec.members.end() ? Impairment{.dead = true}
+                                       : ImpairmentOf(impaired, member->second))
+      .Rank();
 }
 
 }  // namespace
+
+bool HasBetterLeader(const ReplicaSpec& spec, const raft::Configuration& members,
+                     const ImpairedNodes& impaired) {
+  const auto own = RankOf(spec.self, spec, impaired);
+  return !spec.members.empty() && std::ranges::any_of(members.voters, [&](ReplicaId voter) {
+    const auto rank = RankOf(voter, spec, impaired);
+    return rank < own || (rank == own && voter != spec.self && voter == spec.members.front().first);
+  });
+}
 
 void LeadershipControl::Claim(raft::RaftNode* node, MonotonicTime now) {
   claims_until_ = now + context_->options.election_timeout_max;
@@ -44,9 +58,9 @@ void LeadershipControl::ReportStepDown(const ReplicaSpec& spec, std::string_view
   LogWarning("replica/steps_down", {{"group", spec.group.value()}, {"why", std::string(why)}});
 }
 
-void LeadershipControl::HandOver(std::shared_ptr<void> under_way, raft::RaftNode* node,
-                                 MonotonicTime now) {
-  if (TransferToBestVoter(node, now)) {
+void LeadershipControl::HandOver(const ReplicaSpec& spec, std::shared_ptr<void> under_way,
+                                 raft::RaftNode* node, MonotonicTime now) {
+  if (TransferToBestVoter(spec, node, now)) {
     handing_over_ = std::move(under_way);
   }
 }
@@ -103,15 +117,69 @@ void LeadershipControl::YieldIfDamaged(const ReplicaSpec& spec, raft::RaftNode* 
     return;
   }
   const uint64_t here = context_->damaged.TimesIn(spec.group);
-  if (std::exchange(damage_seen_, here) < here && TransferToBestVoter(node, now)) {
+  if (std::exchange(damage_seen_, here) < here && TransferToBestVoter(spec, node, now)) {
     ReportStepDown(spec, "its data is damaged");
+  }
+}
+
+ReplicaId LeadershipControl::LeastImpaired(const ReplicaSpec& spec,
+                                           const raft::RaftNode& node) const {
+  ReplicaId best;
+  if (impaired_ == nullptr || impaired_->empty()) {
+    return best;
+  }
+  const raft::RaftStatus status = node.Status();
+  for (size_t i = 0; i < status.followers.size(); ++i) {
+    // Each group begins elsewhere, so that the leaders spread.
+    const raft::FollowerProgress& each =
+        status.followers[(i + spec.group.value()) % status.followers.size()];
+    // What is in flight to it counts, or under load only the fastest follower would be up to date.
+    if (each.recently_active && !each.returning && !each.awaits_snapshot &&
+        each.next > status.commit &&
+        std::ranges::count(node.configuration().voters, each.replica) > 0 &&
+        RankOf(each.replica, spec, *impaired_) < RankOf(best, spec, *impaired_)) {
+      best = each.replica;
+    }
+  }
+  return best;
+}
+
+bool LeadershipControl::TransferToBestVoter(const ReplicaSpec& spec, raft::RaftNode* node,
+                                            MonotonicTime now) const {
+  ReplicaId next = node->TransferCandidate();
+  if (const ReplicaId least = LeastImpaired(spec, *node);
+      !least.IsZero() && RankOf(least, spec, *impaired_) < RankOf(next, spec, *impaired_)) {
+    next = least;
+  }
+  return !next.IsZero() && node->TransferLeadership(next, now).ok();
+}
+
+void LeadershipControl::YieldIfImpaired(const ReplicaSpec& spec, raft::RaftNode* node,
+                                        MonotonicTime now, absl::FunctionRef<void()> before) {
+  const Duration pause = kTimeoutsBetweenYields * context_->options.election_timeout_min;
+  if (!Leads(*node)) {
+    // Whoever hands over to an impaired node may be about to stop, and must not get the lead back.
+    next_yield_ = std::max(next_yield_, now + (pause / 2));
+    return;
+  }
+  if (now < next_yield_ || impaired_ == nullptr || impaired_->empty() ||
+      !HasBetterLeader(spec, node->configuration(), *impaired_)) {
+    return;
+  }
+  if (const ReplicaId best = LeastImpaired(spec, *node);
+      RankOf(best, spec, *impaired_) < RankOf(spec.self, spec, *impaired_)) {
+    next_yield_ = now + pause;
+    before();
+    node->TransferLeadership(best, now).IgnoreError();
   }
 }
 
 void LeadershipControl::ReturnToPreferred(const ReplicaSpec& spec, raft::RaftNode* node,
                                           MonotonicTime now, absl::FunctionRef<void()> before) {
   const ReplicaId wanted = spec.members.empty() ? ReplicaId() : spec.members.front().first;
-  if (!Leads(*node) || wanted == spec.self || handing_over_ != nullptr || spec.moving) {
+  if (!Leads(*node) || wanted == spec.self || handing_over_ != nullptr || spec.moving ||
+      (impaired_ != nullptr &&
+       RankOf(wanted, spec, *impaired_) > RankOf(spec.self, spec, *impaired_))) {
     preferred_.Restart();
     return;
   }

@@ -15,16 +15,25 @@
 
 namespace quorate {
 
+// Returns whether the leader should hand over when it can: to a less impaired voter, or to the
+// preferred leader.
+[[nodiscard]] bool HasBetterLeader(const ReplicaSpec& spec, const raft::Configuration& members,
+                                   const ImpairedNodes& impaired);
+
 // Moves leadership on purpose, since elections pick an arbitrary leader. The preferred leader (the
 // first member) campaigns at once in a new group. A leader hands over before its node stops, on
-// request, when its data is damaged, and when the preferred leader is healthy again.
+// request, when its data is damaged or its node impaired, and when the preferred leader is healthy
+// again.
 //
 // The Group owns it, uses it on its thread, and passes in its RaftNode and spec.
 class LeadershipControl {
  public:
-  LeadershipControl(HostContext* context, DeadlineQueue* deadlines)
+  // `impaired` is the worker's, or null if no node ever is.
+  LeadershipControl(HostContext* context, DeadlineQueue* deadlines,
+                    const ImpairedNodes* impaired = nullptr)
       : context_(context),
         deadlines_(deadlines),
+        impaired_(impaired),
         preferred_(context->options.leadership_return_delay) {}
 
   // Claim campaigns at once. ClaimAgain retries for a while if there is still no leader, since the
@@ -39,7 +48,8 @@ class LeadershipControl {
   // Logs and counts a step-down.
   void ReportStepDown(const ReplicaSpec& spec, std::string_view why);
   // Transfers to the voter that can take over soonest. Holds `under_way` until the transfer ends.
-  void HandOver(std::shared_ptr<void> under_way, raft::RaftNode* node, MonotonicTime now);
+  void HandOver(const ReplicaSpec& spec, std::shared_ptr<void> under_way, raft::RaftNode* node,
+                MonotonicTime now);
   // Transfers to the requested node. Answers once leadership has moved or the transfer has failed.
   void Transfer(std::shared_ptr<TransferRequest> request, const ReplicaSpec& spec,
                 raft::RaftNode* node, MonotonicTime now);
@@ -47,6 +57,9 @@ class LeadershipControl {
   // and send it for a rebuild. Each finding causes one attempt, so that replicas with different
   // damage do not pass leadership around forever.
   void YieldIfDamaged(const ReplicaSpec& spec, raft::RaftNode* node, MonotonicTime now);
+  // Hands over to a voter on a less impaired node. `before` is as below.
+  void YieldIfImpaired(const ReplicaSpec& spec, raft::RaftNode* node, MonotonicTime now,
+                       absl::FunctionRef<void()> before);
   // Transfers to the preferred leader when that is due, which spreads leaders as the planner
   // intends. It calls `before` while this replica still accepts proposals.
   void ReturnToPreferred(const ReplicaSpec& spec, raft::RaftNode* node, MonotonicTime now,
@@ -59,9 +72,17 @@ class LeadershipControl {
   void Stop(const Refusal& refusal);
 
  private:
+  // Returns the least impaired other voter that is up to date. Zero: there is none, or no node is
+  // impaired.
+  [[nodiscard]] ReplicaId LeastImpaired(const ReplicaSpec& spec, const raft::RaftNode& node) const;
+  // False: nobody can take over, or another transfer is under way.
+  bool TransferToBestVoter(const ReplicaSpec& spec, raft::RaftNode* node, MonotonicTime now) const;
+
   HostContext* const context_;
   DeadlineQueue* const deadlines_;
+  const ImpairedNodes* const impaired_;
   MonotonicTime claims_until_;
+  MonotonicTime next_yield_;
   // The callers that wait for the current transfer.
   std::shared_ptr<void> handing_over_;
   std::shared_ptr<TransferRequest> transferring_;

@@ -37,7 +37,7 @@ TEST_F(OfficeTest, WhoeverWaitsForATransferHearsWhenAnotherLeads) {
 TEST_F(OfficeTest, SecondTransferDoesNotTakeThePlaceOfTheFirst) {
   auto hold = std::make_shared<int>();
   const std::weak_ptr<int> held = hold;
-  leadership_.HandOver(std::move(hold), &raft_.node(1), raft_.now());
+  leadership_.HandOver(spec_, std::move(hold), &raft_.node(1), raft_.now());
   EXPECT_TRUE(leadership_.IsHandingOver());
   const uint64_t successor = raft_.node(1).Status().transfer_target.value();
   leadership_.Transfer(TransferTo(successor), spec_, &raft_.node(1), raft_.now());

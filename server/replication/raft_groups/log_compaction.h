@@ -31,6 +31,8 @@ class LogCompaction {
     bool sends_snapshot = false;  // a snapshot is being read for a follower
     bool moves = false;           // LogFacts::moves
   };
+  // Overrides ReplicaHost::Options::log_keep_bytes.
+  void Keep(uint64_t bytes) { keep_bytes_ = bytes; }
   // Returns the last index that may be dropped, or zero.
   [[nodiscard]] raft::LogIndex Poll(const raft::RaftStatus& status, const Stored& stored,
                                     MonotonicTime now);
@@ -45,7 +47,7 @@ class LogCompaction {
 
  private:
   const GroupId group_;
-  const uint64_t keep_bytes_;
+  uint64_t keep_bytes_;
   const uint64_t bytes_max_;
   RetainedLogs* const others_;
   LogAges ages_;

@@ -15,6 +15,7 @@
 namespace quorate {
 
 void ReplicaSet::Set(std::vector<ReplicaSpec> specs) {
+  context_->replicas = std::max<size_t>(specs.size(), 1);
   std::map<GroupId, ReplicaSpec> wanted;
   for (ReplicaSpec& spec : specs) {
     GroupSlot& slot = *context_->directory.FindOrMake(spec.group);

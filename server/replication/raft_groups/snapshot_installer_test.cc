@@ -39,7 +39,7 @@ class SnapshotSeatTest : public ::testing::Test, public ReplicaTransport {
     rocksdb::Options options;
     options.env = env_.get();
     return {.route = {},
-            .staged = std::make_shared<StagedSnapshot>(options, "/staged", ReplicaId(1))};
+            .staged = std::make_shared<StagedSnapshot>(options, "/staged", ReplicaId(1), nullptr)};
   }
 
   const std::unique_ptr<rocksdb::Env> env_;

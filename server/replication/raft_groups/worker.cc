@@ -4,7 +4,6 @@
 
 #include "fmt/format.h"
 #include "server/replication/raft_groups/envelope_split.h"
-#include "server/replication/raft_groups/replica_status.h"
 #include "server/replication/snapshots/snapshot_exchange.h"
 #include "server/runtime/log.h"
 #include "server/storage/data_store.h"
@@ -32,8 +31,6 @@ constexpr int kHeldBackFlushesMax = 256;
 
 // An owner that the rollback check holds for longer is not about to start, so stand-ins replace it.
 constexpr Duration kPeersAnswerWithin = std::chrono::seconds(3);
-constexpr std::string_view kWentBack =
-    "the node's disk went back in time: a peer remembers more than it holds";
 
 void RefuseAsClosed(Worker::Input& input) {
   if (auto* write = std::get_if<std::shared_ptr<WriteRequest>>(&input)) {
@@ -79,6 +76,7 @@ bool Worker::Push(Input& input) {
   }
   inbox_.push_back(std::move(input));
   if (!std::exchange(scheduled_, true)) {
+    scheduled_at_ = context_->Now();
     loop_->Post([self = shared_from_this()] { self->Drain(); });
   }
   return true;
@@ -142,13 +140,16 @@ void Worker::Drain() {
   // Taken inside the gate: what is taken is dealt with, what is not is Close's to refuse.
   gate_.Run([this] {
     std::vector<Input> inputs;
+    MonotonicTime since;
     {
       MutexLock lock(&inbox_mutex_);
       inputs.swap(inbox_);
       inbox_peer_bytes_ = 0;
       scheduled_ = false;
+      since = scheduled_at_;
     }
     BeginTurn();
+    context_->runtime.pressure->Record(Pressure::Queue::kWorker, since, now_);
     for (Input& input : inputs) {
       std::visit([this](auto& taken) { Take(taken); }, input);
     }
@@ -229,11 +230,7 @@ void Worker::EndTurn() {
   // this turn's write is durable is not among these: it waits in `persisting`.
   SendAll(out.messages);
   if (!out.persisting.empty() || !out.appends.empty()) {
-    context_->writer->Submit(
-        std::move(out.appends), [self = shared_from_this(),
-                                 shares = std::move(out.persisting)](absl::Status status) mutable {
-          self->Enqueue(Persisted{.status = std::move(status), .shares = std::move(shares)});
-        });
+    Persist(&out);
   }
   if (!out.applies.empty()) {
     applier_->Submit(std::move(out.applies));
@@ -242,6 +239,18 @@ void Worker::EndTurn() {
     FlushData();
   }
   ArmDeadlineTimer();
+}
+
+void Worker::Persist(TurnOutput* out) {
+  const bool syncs = std::ranges::any_of(out->appends, &LogAppend::sync);
+  context_->writer->Submit(
+      std::move(out->appends), [self = shared_from_this(), syncs, since = now_,
+                                shares = std::move(out->persisting)](absl::Status status) mutable {
+        if (syncs) {
+          self->context_->runtime.pressure->RecordSync(self->context_->Now() - since);
+        }
+        self->Enqueue(Persisted{.status = std::move(status), .shares = std::move(shares)});
+      });
 }
 
 void Worker::ProposeExpiries() {
@@ -437,128 +446,6 @@ void Worker::Take(std::vector<AppliedNotice>& notices) {
       deadlines_.Refuse(*request, {.reason = kv::v1::REASON_WRONG_NODE,
                                    .message = "the replica here was removed"});
     }
-  }
-}
-
-// ---- Groups.
-
-void Worker::AddGroup(const ReplicaSpec& spec, RecoveredReplica replica) {
-  if (poisoned_ || groups_.contains(spec.group)) {
-    return;
-  }
-  switch (context_->rollback_check.Judge(spec,
-                                         replica.log->ConfigurationAt(replica.log->LastIndex()))) {
-    case StartVerdict::kHeld:
-      held_.insert_or_assign(spec.group, Held{.spec = spec, .replica = std::move(replica)});
-      return;
-    case StartVerdict::kRolledBack:
-      AddBroken(spec, absl::DataLossError(std::string(kWentBack)));
-      return;
-    case StartVerdict::kActive:
-      break;
-  }
-  auto group = std::make_shared<Group>(context_.get(), &deadlines_, shared_from_this(), spec,
-                                       std::move(replica), now_);
-  // Decrement only now, since the constructor counts a returning replica as still starting.
-  --context_->starting;
-  MarkDirty(*group);
-  groups_.emplace(spec.group, std::move(group));
-}
-
-void Worker::AddBroken(const ReplicaSpec& spec, const absl::Status& why) {
-  LogError("replica/not_started", {{"group", spec.group.value()},
-                                   {"keyspace", spec.keyspace},
-                                   {"partition", spec.partition},
-                                   {"error", std::string(why.message())}});
-  context_->damaged.AddIfDamage(spec.group, {.replica = spec.self, .silent = true}, why);
-  --context_->starting;
-  context_->directory.FindOrMake(spec.group)->stats.quarantined = true;
-  broken_[spec.group] = {.spec = spec, .fault = std::string(why.message())};
-}
-
-void Worker::RecheckRollback() {
-  // Taken out: those that must wait on are put back.
-  for (auto& [id, held] : std::exchange(held_, {})) {
-    AddGroup(held.spec, std::move(held.replica));
-  }
-  for (auto& [id, group] : groups_) {
-    QuarantineIfRolledBack(*group);
-  }
-}
-
-void Worker::QuarantineIfRolledBack(Group& group) {
-  if (context_->rollback_check.rolled_back() &&
-      context_->rollback_check.Judge(group.spec(), group.node().configuration()) ==
-          StartVerdict::kRolledBack) {
-    group.Quarantine(kWentBack, now_);
-    MarkDirty(group);
-  }
-}
-
-void Worker::RemoveGroup(GroupId group) {
-  context_->damaged.Remove(group);
-  context_->starting -= held_.erase(group);
-  if (broken_.erase(group) > 0) {
-    context_->directory.FindOrMake(group)->stats.quarantined = false;
-  }
-  const auto found = groups_.find(group);
-  if (found == groups_.end()) {
-    return;
-  }
-  found->second->Stop(
-      {.reason = kv::v1::REASON_WRONG_NODE, .message = "the replica here was removed"});
-  found->second->awake = false;
-  awake_.erase(group);
-  groups_.erase(found);
-  context_->snapshots->Forget(group);
-  appends_.Report(group, {});
-  expiries_.Report(group, std::nullopt);
-}
-
-void Worker::UpdateGroup(ReplicaSpec spec) {
-  if (const auto broken = broken_.find(spec.group); broken != broken_.end()) {
-    broken->second.spec = std::move(spec);
-  } else if (auto held = held_.extract(spec.group); !held.empty()) {
-    AddGroup(spec, std::move(held.mapped().replica));  // others may be members now
-  } else if (Group* const group = Find(spec.group)) {
-    group->UpdateSpec(std::move(spec));
-    MarkDirty(*group);
-    QuarantineIfRolledBack(*group);
-  }
-}
-
-void Worker::Wake(const std::vector<QuietGroup>& groups, WakeCall call) {
-  for (const QuietGroup& quiet : groups) {
-    Group* const group = Find(quiet.group);
-    if (group != nullptr && (group->quiet() || group->node().awaits_leader()) &&
-        group->node().term().value() == quiet.term) {
-      (group->*call)(now_);
-      MarkDirty(*group);
-    }
-  }
-}
-
-void Worker::HandOver(const std::shared_ptr<void>& under_way) {
-  for (auto& [id, group] : groups_) {
-    group->HandOver(under_way, now_);
-    MarkDirty(*group);
-  }
-}
-
-void Worker::AppendStatus(
-    std::vector<std::pair<kv::v1::ReplicaStatus, std::shared_ptr<ReplicaState>>>* to) const {
-  for (const auto& [id, group] : groups_) {
-    to->emplace_back(group->Status(), group->state());
-  }
-  for (const auto& [id, broken] : broken_) {
-    to->emplace_back(NameReplica(broken.spec), nullptr).first.set_fault(broken.fault);
-  }
-  // Neither a role nor a fault: it waits for what its peers remember.
-  for (const auto& [id, held] : held_) {
-    const GroupLog& log = *held.replica.log;
-    kv::v1::ReplicaStatus& status = to->emplace_back(NameReplica(held.spec), nullptr).first;
-    status.set_last_index(log.LastIndex().value());
-    status.set_last_term(log.TermAt(log.LastIndex()).value_or(raft::Term()).value());
   }
 }
 

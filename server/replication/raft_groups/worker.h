@@ -79,6 +79,7 @@ class Worker final : public AppliedSink, public std::enable_shared_from_this<Wor
   // Wake invokes `call` on those of `groups` that are here and still quiet in the given term.
   using WakeCall = void (Group::*)(MonotonicTime now);
   void Wake(const std::vector<QuietGroup>& groups, WakeCall call);
+  void SetImpaired(ImpairedNodes nodes);
   // See Group::HandOver.
   void HandOver(const std::shared_ptr<void>& under_way);
   // Appends each replica's status and its state for the apply loop, which is null unless it runs.
@@ -127,6 +128,7 @@ class Worker final : public AppliedSink, public std::enable_shared_from_this<Wor
   [[nodiscard]] Group* Find(GroupId group) const;
   void MarkDirty(Group& group);
   void EndTurn();
+  void Persist(TurnOutput* out);
   // Runs in every turn, and so at least once per tick.
   void ProposeExpiries();
   void Flush(Group& group, TurnOutput* out);
@@ -153,6 +155,7 @@ class Worker final : public AppliedSink, public std::enable_shared_from_this<Wor
   Mutex inbox_mutex_;
   std::vector<Input> inbox_ ABSL_GUARDED_BY(inbox_mutex_);
   size_t inbox_peer_bytes_ ABSL_GUARDED_BY(inbox_mutex_) = 0;
+  MonotonicTime scheduled_at_ ABSL_GUARDED_BY(inbox_mutex_);
   bool scheduled_ ABSL_GUARDED_BY(inbox_mutex_) = false;
   bool closed_ ABSL_GUARDED_BY(inbox_mutex_) = false;
 
@@ -165,6 +168,7 @@ class Worker final : public AppliedSink, public std::enable_shared_from_this<Wor
   DeadlineQueue deadlines_;
   std::optional<std::pair<MonotonicTime, TimerId>> deadline_timer_;
   std::vector<std::shared_ptr<Group>> dirty_;
+  ImpairedNodes impaired_;
   AppendBudget appends_;
   ExpirySchedule expiries_;
   // The groups that get ticks: all that are not quiet.

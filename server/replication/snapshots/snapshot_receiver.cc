@@ -33,6 +33,10 @@ void SnapshotReceiver::OnOffer(NodeId from_node, const internal::v1::SnapshotMes
     Refuse(from_node, message, true, "too many snapshots are arriving");
     return;
   }
+  if (context_->space != nullptr && !context_->space->CheckSnapshotFits(route.to, 0, 0).ok()) {
+    Refuse(from_node, message, true, "the disk has no room for it");
+    return;
+  }
   auto staged = context_->data->StageSnapshot(route.to);
   if (!staged.ok()) {
     LogError("snapshot/not_staged",

@@ -117,6 +117,23 @@ auto PlanMovesOfLiveData(ClusterState state, const NodeObservations& observed) {
   return PlanMoves(state, observed);
 }
 
+absl::StatusOr<std::optional<ClusterCommand>> PlanLeaderDrain(
+    const ClusterState& state, const kv::v1::DrainNodeRequest& asked) {
+  const internal::v1::NodeRecord* node = FindNode(state, NodeId(asked.leaders_of()));
+  if (node == nullptr || asked.node_id() != 0 || asked.remove()) {
+    return InvalidField("leaders_of", node == nullptr
+                                          ? fmt::format("there is no node {}", asked.leaders_of())
+                                          : "cannot be combined with node_id or remove");
+  }
+  if (node->node().leaders_drained() == !asked.undo()) {
+    return std::nullopt;
+  }
+  ClusterCommand command;
+  command.mutable_set_node_state()->set_node_id(asked.leaders_of());
+  command.mutable_set_node_state()->set_leaders_drained(!asked.undo());
+  return command;
+}
+
 absl::StatusOr<std::optional<ClusterCommand>> PlanNodeState(const ClusterState& state,
                                                             const NodeObservations& observed,
                                                             const kv::v1::DrainNodeRequest& asked) {
@@ -274,7 +291,8 @@ void NodeAdminService::Handle(const CallContext& call, const kv::v1::DrainNodeRe
   auto observed = std::make_shared<NodeObservations>();
   change->plan = [this, request, observed](const ClusterView& view) {
     *observed = ObserveNodes(view);
-    return PlanNodeState(view.state(), *observed, request);
+    return request.leaders_of() != 0 ? PlanLeaderDrain(view.state(), request)
+                                     : PlanNodeState(view.state(), *observed, request);
   };
   change->done = [request, observed, reply = std::move(reply)](absl::StatusOr<ClusterState> state,
                                                                bool changed) mutable {
@@ -283,9 +301,12 @@ void NodeAdminService::Handle(const CallContext& call, const kv::v1::DrainNodeRe
       return;
     }
     kv::v1::DrainNodeResponse response;
-    *response.mutable_node() = FindNode(*state, NodeId(request.node_id()))->node();
+    *response.mutable_node() =
+        FindNode(*state, NodeId(std::max(request.node_id(), request.leaders_of())))->node();
     response.set_changed(changed);
-    AddPlannedMoves(*state, *observed, NodeId(request.node_id()), &response);
+    if (request.leaders_of() == 0) {
+      AddPlannedMoves(*state, *observed, NodeId(request.node_id()), &response);
+    }
     if (request.remove()) {
       AddLastCopies(*state, *observed, NodeId(request.node_id()), &response);
     }

@@ -143,6 +143,11 @@ void NodeAdminService::Handle(const CallContext& /*call*/,
                                                : sum("quorate_rocksdb_sst_bytes"));
   response.set_disk_total_bytes(disk.total_bytes);
   response.set_disk_free_bytes(disk.free_bytes);
+  response.set_disk_full(disk.state.level >= DiskLevel::kFull);
+  response.set_disk_exhausted(disk.state.level == DiskLevel::kExhausted);
+  const LoadGauge::Description load = parts_.membership->DescribeLoad();
+  response.set_slow_reason(load.slow_reason);
+  response.set_overloaded_queue(load.overloaded_queue);
   response.set_store_failed(!parts_.readiness->Health().ready());
   if (const auto offset = parts_.liveness->OwnClockOffset()) {
     response.set_clock_offset_ms(std::chrono::round<std::chrono::milliseconds>(*offset).count());

@@ -132,7 +132,20 @@ void Backups::Handle(const CallContext& call, const kv::v1::TakeSnapshotRequest&
 
 void Backups::Handle(const CallContext& call, const kv::v1::LoadRecordsRequest& request,
                      Reply<kv::v1::LoadRecordsResponse> reply) {
-  Run(call, request, std::move(reply));
+  // All restores share one account, since their keyspaces have no names yet.
+  const AdmissionWindow::Request work{.keyspace = "(restore)",
+                                      .kind = AdmissionWindow::Kind::kBulk,
+                                      .cost = request.ByteSizeLong(),
+                                      .continues = true,
+                                      .deadline = call.deadline};
+  parts_.window->Wait(work, [this, call, request, reply = std::move(reply)](
+                                absl::StatusOr<AdmissionWindow::Slot> slot) mutable {
+    if (!slot.ok()) {
+      reply(slot.status());
+      return;
+    }
+    Run(call, request, parts_.window->LeaveBefore(*std::move(slot), std::move(reply)));
+  });
 }
 
 Coroutine<kv::v1::RecordPage> Backups::Serve(SharedView view, kv::v1::ReadRecordsRequest request,

@@ -5,6 +5,7 @@
 
 #include "common/random.h"
 #include "server/service/admin_interface.h"
+#include "server/service/admission_window.h"
 #include "server/service/backup/keep_timers.h"
 #include "server/service/backup/record_reads.h"
 
@@ -24,6 +25,7 @@ class Backups {
     Coordinator* quorum;
     const DataStore* data;
     uint64_t seed;
+    AdmissionWindow* window;
   };
 
   explicit Backups(const Parts& parts);

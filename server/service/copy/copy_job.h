@@ -29,6 +29,7 @@ class CopyJob {
     const Membership* membership;
     const Liveness* liveness;
     ByteRate* rate;
+    const Pressure* pressure;
   };
 
   // Starts at once.

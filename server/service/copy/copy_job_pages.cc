@@ -143,7 +143,10 @@ Coroutine<> CopyJob::CopyPage(Sides sides, Stream* stream, const Answers* fences
   const size_t bytes = page.ByteSizeLong();
   stream->trickles = stream->reader.cursor().keys_done() && bytes < kTrickleBytes;
   loaded_bytes_ += stream->loaded.keys_done() ? 0 : bytes;
-  parts_.rate->Spend(bytes * (IsQuorum(target) ? target.policy().replicas() : 1), sender_->Now());
+  // The changes are not slowed down, or a copy might never catch up with the writes.
+  const uint32_t slowdown = stream->loaded.keys_done() ? 1 : parts_.pressure->bulk_slowdown();
+  parts_.rate->Spend(bytes * (IsQuorum(target) ? target.policy().replicas() : 1) * slowdown,
+                     sender_->Now());
   for (kv::v1::StoredRecord& record : *page.mutable_records()) {
     const uint32_t to =
         PartitionOfKey(record.key(), RoutingRuleOf(target), target.policy().partitions());

@@ -47,10 +47,10 @@ void KeyspaceCopies::RunJobs(const ClusterView& view) {
     if (auto job = before.extract(id); job && job.mapped().Runs(keyspace.copy())) {
       jobs_.insert(std::move(job));
     } else {
-      jobs_.try_emplace(
-          id,
-          CopyJob::Parts{parts_.sender, parts_.reads, parts_.membership, parts_.liveness, &rate_},
-          keyspace);
+      jobs_.try_emplace(id,
+                        CopyJob::Parts{parts_.sender, parts_.reads, parts_.membership,
+                                       parts_.liveness, &rate_, parts_.pressure},
+                        keyspace);
     }
   }
 }

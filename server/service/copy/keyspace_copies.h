@@ -25,6 +25,7 @@ class KeyspaceCopies {
     Executor* polls;  // the control loop itself, whose timers are not calls' deadlines
     const Clock* poll_clock;
     uint64_t bytes_per_second;  // of all copies together; not 0
+    const Pressure* pressure;
   };
 
   explicit KeyspaceCopies(const Parts& parts)

@@ -26,6 +26,14 @@ constexpr Duration kRemindInterval = std::chrono::seconds(1);
 constexpr Duration kReplyMargin = std::chrono::milliseconds(20);
 constexpr uint32_t kQueueFullDelayMs = 20;
 
+// Returns "" for a node's own request.
+std::string_view KeyspaceOfPassed(const PassedRequest& request) {
+  return std::max({KeyspaceInHeader(request.get()), KeyspaceInHeader(request.put()),
+                   KeyspaceInHeader(request.delete_()), KeyspaceInHeader(request.increment()),
+                   KeyspaceInHeader(request.touch()), KeyspaceInHeader(request.batch()),
+                   KeyspaceInHeader(request.transact())});
+}
+
 uint32_t TimeoutMsOf(Duration left) {
   const Duration given = left - std::min(left / 10, kReplyMargin);
   return static_cast<uint32_t>(std::min<int64_t>(
@@ -213,7 +221,8 @@ void RequestExchange::Serve(NodeId sender, const PassedRequest& request) {
       parts_.admission, writes ? RequestKind::kWrite : RequestKind::kRead);
   const bool counts = !BypassesLimits(request.step().command());
   absl::Status status = CheckQueueTo(sender);
-  status = status.ok() && counts ? ticket->Enter(request.ByteSizeLong()) : status;
+  status = status.ok() && counts ? ticket->Enter(request.ByteSizeLong(), KeyspaceOfPassed(request))
+                                 : status;
   CallContext call;
   call.deadline = parts_.clock->Now() + std::chrono::milliseconds(request.timeout_ms());
   call.ticket = ticket.get();

@@ -65,8 +65,8 @@ struct GrpcUnaryMethod : GrpcMethod {
   Duration default_timeout = std::chrono::seconds(5);  // for callers that give no deadline
 };
 
-// One unary call on the completion queue. It deletes itself, on a loop thread, once the service has
-// returned and the reply is sent or the client is gone. The reply may come on any thread.
+// One unary call on the completion queue. It deletes itself once the service has no more use for
+// the request and the reply is sent or the client is gone. The reply may come on any thread.
 template <class Request, class Response>
 class GrpcUnaryCall final : public GrpcIncomingCall, public PendingWrites::Write {
  public:
@@ -127,7 +127,8 @@ class GrpcUnaryCall final : public GrpcIncomingCall, public PendingWrites::Write
 
   void Serve() override {
     observation_.Begin(method_->metrics, HeaderOf(request_), environment_.clock->Now());
-    if (absl::Status admission = ticket_.Enter(request_.ByteSizeLong()); !admission.ok()) {
+    if (absl::Status admission = ticket_.Enter(request_.ByteSizeLong(), KeyspaceInHeader(request_));
+        !admission.ok()) {
       Observe(admission);
       Refuse(admission);
       return;
@@ -137,6 +138,10 @@ class GrpcUnaryCall final : public GrpcIncomingCall, public PendingWrites::Write
     context.trace = observation_.trace();
     context.ticket = &ticket_;
     context.caller = caller_;
+    context.hold_request = [this] {
+      holders_.fetch_add(1, std::memory_order_relaxed);
+      return std::shared_ptr<GrpcUnaryCall>(this, [](GrpcUnaryCall* call) { call->Release(); });
+    };
     if (method_->kind == RequestKind::kRead) {  // most are answered at once
       environment_.corks->BeforeAnswer(context.caller->address());
     }

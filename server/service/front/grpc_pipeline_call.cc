@@ -77,7 +77,8 @@ class GrpcPipelineCall::Operation {
     Operation& self = *operation;
     const Clock& clock = *self.call_->environment_.clock;
     self.observation_.Begin(self.method_->metrics, HeaderOf(self.request_), clock.Now());
-    if (absl::Status admission = self.ticket_.Enter(self.request_.ByteSizeLong());
+    if (absl::Status admission =
+            self.ticket_.Enter(self.request_.ByteSizeLong(), KeyspaceInHeader(self.request_));
         !admission.ok()) {
       self.Reply(std::move(admission));
       return;
@@ -87,6 +88,7 @@ class GrpcPipelineCall::Operation {
     context.trace = self.observation_.trace();
     context.ticket = &self.ticket_;
     context.caller = self.call_->caller_;
+    context.hold_request = [&operation] { return operation; };
     self.method_->serve(context, self.request_, Replier(operation));
   }
 

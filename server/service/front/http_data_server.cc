@@ -101,7 +101,8 @@ class ServiceCall {
 
   // Replaces the previous reservation.
   absl::Status Admit(size_t bytes) {
-    return ticket_.emplace(port_->admission, RequestKindOf<Request>()).Enter(bytes);
+    return ticket_.emplace(port_->admission, RequestKindOf<Request>())
+        .Enter(bytes, KeyspaceInHeader(request_));
   }
   void Answered(size_t bytes) { ticket_->Answered(bytes); }
 

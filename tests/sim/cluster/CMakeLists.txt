@@ -34,6 +34,11 @@ quorate_test(sim_repartition_test
   SOURCES features_meet_test.cc half_alive_test.cc repartition_faults_test.cc repartition_test.cc ${QUORATE_SIM_MAIN}
   DEPENDS quorate_kvctl quorate_sim_run)
 
+quorate_test(sim_pressure_test
+  LABELS sim-fast
+  SOURCES filling_disk_test.cc overload_test.cc ${QUORATE_SIM_MAIN}
+  DEPENDS quorate_kvctl quorate_sim_run)
+
 quorate_test(sim_sampling_test
   LABELS sim-fast
   SOURCES sampling_test.cc ${QUORATE_SIM_MAIN}

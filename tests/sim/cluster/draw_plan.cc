@@ -139,7 +139,7 @@ absl::Status SetKnobs(const Kinds& kinds, const PlanOptions& options, SeededRand
 std::string_view DrawLastingKind(bool is_mixed, SeededRandom random,
                                  std::vector<std::string>* kinds) {
   std::vector<std::string_view> allowed;
-  const bool is_drawn = is_mixed && kinds->empty() && Chance(random, 0.6);
+  const bool is_drawn = is_mixed && kinds->empty() && Chance(random, 0.75);
   for (const std::string_view name : kLastingFaultKinds) {
     if (std::erase(*kinds, name) > 0 || is_drawn) {
       allowed.push_back(name);

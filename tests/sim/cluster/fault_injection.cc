@@ -112,6 +112,7 @@ bool SimCluster::InjectOn(const Fault& fault, uint32_t node) {
     case FaultKind::kFailSync:
     case FaultKind::kSlowSync:
     case FaultKind::kSlowDisk:
+    case FaultKind::kSqueeze:
     case FaultKind::kFill:
     case FaultKind::kIoError:
     case FaultKind::kReadError:
@@ -333,6 +334,14 @@ bool SimCluster::InjectDisk(const Fault& fault, uint32_t node) {
     disk.SetExtraLogSync(DelayOf(fault));
     return fault.delay_ms > 0;
   }
+  if (fault.kind == FaultKind::kSqueeze) {
+    const bool begins = fault.number > 0 && IsRunning(node);
+    const double unflushed =
+        begins ? machine(node).runtime().metrics->Sum("quorate_rocksdb_memtable_bytes") : 0;
+    disk.LeaveFree(begins ? std::optional(static_cast<uint64_t>(unflushed + (1024 * fault.number)))
+                          : std::nullopt);
+    return begins;
+  }
   if (fault.kind == FaultKind::kSlowDisk) {
     disk.SetSlowness(fault.number);
     return fault.number > 1;
@@ -386,7 +395,7 @@ bool SimCluster::InjectClock(const Fault& fault, uint32_t node) {
 Trouble SimCluster::trouble() {
   Trouble now{.slow = !slow_links_.empty() || !unreadable_disks_.empty() || damage_.node != 0,
               .distant = links_.delay_max > LinkRule().delay_max,
-              .changes = lives_ + counts_.Total() + stalls()};
+              .changes = lives_ + counts_.Total() + StallsIn(this)};
   const auto passes = [this](uint32_t from, uint32_t to) {
     return network_->CanPass(AddressOf(from), AddressOf(to));
   };
@@ -399,7 +408,7 @@ Trouble SimCluster::trouble() {
     if (!IsRunning(node) || machine(node).paused() || stopping_.contains(node) || isolated) {
       now.down.insert(node);
     } else if (failing_syncs_.contains(node) || full_disks_.contains(node) ||
-               broken_disks_.contains(node)) {
+               broken_disks_.contains(node) || machine(node).disk().squeezed()) {
       now.failed.insert(node);
     }
     for (uint32_t other = 1; other < node && !now.down.contains(node); ++other) {
@@ -436,6 +445,7 @@ absl::Status SimCluster::HealAll(const std::set<uint32_t>& dead) {
     machine.Disarm();
     machine.disk().SetExtraLogSync(Duration(0));
     machine.disk().SetSlowness(1);
+    machine.disk().LeaveFree(std::nullopt);
     machine.disk().SetReadDelay(Duration(0));
     if (dead.contains(node)) {
       continue;

@@ -62,6 +62,7 @@ constexpr std::array kKindTexts = {
     KindText{FaultKind::kCorrupt, "corrupt", "nfh3"},
     KindText{FaultKind::kCorruptEach, "corrupt-each", "f"},
     KindText{FaultKind::kLieSync, "lie-sync", "ncm"},
+    KindText{FaultKind::kSqueeze, "squeeze", "n0"},
     KindText{FaultKind::kLoseDisk, "lose-disk", "n"},
 };
 struct CrashName {

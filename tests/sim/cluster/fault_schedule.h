@@ -44,6 +44,8 @@
 //   at 21.000s slow-sync 2 5000     each fsync of its log takes 5000 ms more; 0: none
 //   at 21.000s slow-disk 2 20       whatever its disk does takes 20 times as long; 1: as at
 //                                   the start
+//   at 21.000s squeeze 2 3000       another program leaves 3000 KiB free, beyond what the
+//                                   memtables need; 0: it frees its space
 //   at 21.000s fill 2               its disk is full until its next start
 //   at 21.000s io-error 2           each write fails until its next start
 //   at 21.000s read-error 2 0.100   this share of its reads fails until its next start; of a node
@@ -121,6 +123,7 @@ enum class FaultKind : uint8_t {
   kCorrupt,
   kCorruptEach,
   kLieSync,
+  kSqueeze,
   kLoseDisk,  // `lose-disk 2`: it starts with an empty one. Never drawn, and outside the budget
 };
 

@@ -30,6 +30,15 @@ LastingFault DrawLasting(std::string_view kind, const FaultMixOptions& options,
     return {{{.kind = fills ? FaultKind::kFill : FaultKind::kIoError, .node = node}},
             {crash, restart}};
   }
+  if (kind == "lasting-full") {
+    const double kibibytes = Chance(*random, 0.5) ? 3500 : 1000;  // full, or exhausted
+    return {{{.kind = FaultKind::kSqueeze, .node = node, .number = kibibytes}},
+            {{.kind = FaultKind::kSqueeze, .node = node}}};
+  }
+  if (kind == "lasting-slow") {
+    return {{{.kind = FaultKind::kSlowSync, .node = node, .delay_ms = 150}},
+            {{.kind = FaultKind::kSlowSync, .node = node}}};
+  }
   const auto other =
       static_cast<uint32_t>(1 + (node + UniformBelow(*random, options.nodes - 1)) % options.nodes);
   LastingFault cut{{{.kind = FaultKind::kCut, .node = node, .other = other}},

@@ -13,9 +13,9 @@
 namespace quorate::sim {
 
 // One link is cut in one direction or both; a node runs on with a store that has failed, and so
-// with an old cluster state; a node is dead.
-inline constexpr std::array<std::string_view, 3> kLastingFaultKinds = {
-    "lasting-cut", "lasting-failure", "lasting-crash"};
+// with an old cluster state; a node is dead; its disk is nearly full; its disk is slow.
+inline constexpr std::array<std::string_view, 5> kLastingFaultKinds = {
+    "lasting-cut", "lasting-failure", "lasting-crash", "lasting-full", "lasting-slow"};
 // A run with such a fault is this much longer.
 inline constexpr std::chrono::seconds kLastingFaultTime{20};
 

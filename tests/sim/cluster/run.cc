@@ -150,6 +150,9 @@ class Runner {
       replication.pending_writes_max = knobs.open_writes_max;
     }
     cluster_.SetRelays(knobs.relay != 0);
+    for (uint32_t node = 1; node <= cluster_.size(); ++node) {
+      cluster_.machine(node).disk().SetSize(uint64_t{1} << 40);
+    }
     if (knobs.request_rows_max > 0) {
       replication.request_rows_max = knobs.request_rows_max;
     }
@@ -381,6 +384,11 @@ class Runner {
     for (const std::string& violation : observer_.violations()) {
       Fail(violation);
     }
+    for (uint32_t node = 1; node <= cluster_.size(); ++node) {
+      if (cluster_.machine(node).disk().counts().writes_without_space > 0) {
+        Fail(fmt::format("machine {} has filled its disk by its own writes", node));
+      }
+    }
     if (cluster_.Sum("quorate_differing_replicas") > 0) {
       Fail("replicas differ as of one log entry");
     }
@@ -478,9 +486,10 @@ class Runner {
         {"starts_repeated", repair_.started_again()},
         {"nodes_replaced", faults.nodes_replaced},
         {"disks_repaired", repair_.repaired()},
-        {"write_holes", cluster_.holes()},
+        {"write_holes", HolesIn(&cluster_)},
         {"damage_quarantined", repair_.quarantined()},
         {"log_truncated", observer_.truncations()},
+        {"overload_refusals", cluster_.Sum("quorate_admission_refused_total")},
         {"snapshot_sent", cluster_.Sum("quorate_snapshots_sent_total")},
         {"snapshot_installed", cluster_.Sum("quorate_snapshots_installed_total")},
         {"snapshot_resumed", cluster_.Sum("quorate_snapshots_resumed_total")},
@@ -490,7 +499,7 @@ class Runner {
         {"quiet_leaders_deposed", observer_.quiet_leaders_deposed()},
         {"agreed_without_a_node", agreed_without_a_node_},
         {"answers_with_position", answers_with_position_},
-        {"stalls", cluster_.stalls()},
+        {"stalls", StallsIn(&cluster_)},
         {"clock_back_at_restart", faults.clocks_back_at_restart},
         {"messages_replayed", network_.counts().replayed},
         {"messages_held_at_sender", network_.counts().held_at_sender},

@@ -80,10 +80,11 @@ absl::Status SimCluster::Start(uint32_t node) {
   rocksdb::Env* const env = machine.runtime->runtime().env;
   options.adjust_storage = [env](rocksdb::Options& rocks) { ApplySimOptions(&rocks, env); };
   options.adjust_log_writer = [this, loop = machine.runtime->runtime().log_writer](auto real) {
-    return std::make_unique<SimLogWriter>(scheduler_, loop, std::move(real));
+    return std::make_unique<SimLogWriter>(scheduler_, loop, &byte_cost_, std::move(real));
   };
   ++lives_;
   machine.admission = std::make_shared<Admission>(AdmissionLimits());
+  options.reclaimer = reclaims_ ? machine.runtime->runtime().background : nullptr;
   options.admission = machine.admission.get();
   machine.node = std::make_unique<Node>(machine.runtime->runtime(), std::move(options));
   const absl::Status started = machine.node->Start();
@@ -179,18 +180,18 @@ uint64_t SimCluster::Sum(const std::string& metric) const {
   return sum;
 }
 
-uint64_t SimCluster::holes() const {
+uint64_t HolesIn(SimCluster* cluster) {
   uint64_t sum = 0;
-  for (const Machine& machine : machines_) {
-    sum += machine.runtime->disk().counts().holes;
+  for (uint32_t node = 1; node <= cluster->size(); ++node) {
+    sum += cluster->machine(node).disk().counts().holes;
   }
   return sum;
 }
 
-uint64_t SimCluster::stalls() const {
+uint64_t StallsIn(SimCluster* cluster) {
   uint64_t sum = 0;
-  for (const Machine& machine : machines_) {
-    sum += machine.runtime->stalls();
+  for (uint32_t node = 1; node <= cluster->size(); ++node) {
+    sum += cluster->machine(node).stalls();
   }
   return sum;
 }

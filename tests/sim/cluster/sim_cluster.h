@@ -162,10 +162,6 @@ class SimCluster {
   // Grows whenever a process starts or ends.
   [[nodiscard]] uint64_t lives() const { return lives_; }
   [[nodiscard]] const FaultCounts& counts() const { return counts_; }
-  // Nodes that stood still in the middle of a task.
-  [[nodiscard]] uint64_t stalls() const;
-  // Blocks that power losses left unwritten before others.
-  [[nodiscard]] uint64_t holes() const;
   // What nodes that start from now on are given.
   ReplicaHost::Options& replication() { return replication_; }
   void SetRelays(bool on) {
@@ -177,6 +173,10 @@ class SimCluster {
   void SetWriteBuffer(size_t bytes) { write_buffer_bytes_ = bytes; }
   // 0: as small as the write buffer allows.
   void SetCache(size_t bytes) { cache_bytes_ = bytes; }
+  // Whether nodes that start from now on compact to free space.
+  void SetReclaims(bool on) { reclaims_ = on; }
+  // What a worker takes for each byte that it hands to the log, on leaders and followers.
+  void SetByteCost(Duration cost) { byte_cost_ = cost; }
   // The same: what they say of their ports.
   void SetRequiresTls(bool on) { requires_tls_ = on; }
   // Whom all nodes take clients for from now on.
@@ -189,6 +189,7 @@ class SimCluster {
   // A counter of the nodes' metrics, summed up over all nodes and lives; one of kSummed.
   [[nodiscard]] uint64_t Sum(const std::string& metric) const;
   static constexpr const char* kSummed[] = {"quorate_snapshots_sent_total",
+                                            "quorate_admission_refused_total",
                                             "quorate_snapshot_sent_bytes_total",
                                             "quorate_snapshots_installed_total",
                                             "quorate_snapshots_resumed_total",
@@ -291,9 +292,16 @@ class SimCluster {
   std::map<std::string, uint64_t> of_past_lives_;
   Front front_;
   bool unrouted_ = false;
+  bool reclaims_ = false;
+  Duration byte_cost_{0};
   bool requires_tls_ = false;
   std::shared_ptr<const internal::v1::Caller> caller_;
 };
+
+// Counts the times that a node stood still in the middle of a task.
+[[nodiscard]] uint64_t StallsIn(SimCluster* cluster);
+// Counts the blocks that power losses left unwritten before others.
+[[nodiscard]] uint64_t HolesIn(SimCluster* cluster);
 
 }  // namespace quorate::sim
 

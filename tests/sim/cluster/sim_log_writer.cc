@@ -17,6 +17,11 @@ absl::AnyInvocable<void(absl::Status)> SimLogWriter::Later(
 
 void SimLogWriter::Submit(std::vector<LogAppend> appends,
                           absl::AnyInvocable<void(absl::Status)> durable) {
+  for (const LogAppend& append : appends) {
+    for (const raft::Entry& entry : append.entries) {
+      scheduler_->Take(*byte_cost_ * static_cast<int64_t>(entry.ByteSize()));
+    }
+  }
   real_->Submit(std::move(appends), Later(std::move(durable)));
 }
 

@@ -17,8 +17,9 @@ namespace quorate::sim {
 // still under way. Owned by the node.
 class SimLogWriter final : public LogWriter {
  public:
-  SimLogWriter(const SimScheduler* scheduler, Executor* loop, std::unique_ptr<LogWriter> real)
-      : scheduler_(scheduler), loop_(loop), real_(std::move(real)) {}
+  SimLogWriter(SimScheduler* scheduler, Executor* loop, const Duration* byte_cost,
+               std::unique_ptr<LogWriter> real)
+      : scheduler_(scheduler), loop_(loop), byte_cost_(byte_cost), real_(std::move(real)) {}
 
   void Submit(std::vector<LogAppend> appends,
               absl::AnyInvocable<void(absl::Status)> durable) override;
@@ -33,8 +34,9 @@ class SimLogWriter final : public LogWriter {
   [[nodiscard]] absl::AnyInvocable<void(absl::Status)> Later(
       absl::AnyInvocable<void(absl::Status)> tell) const;
 
-  const SimScheduler* const scheduler_;
+  SimScheduler* const scheduler_;
   Executor* const loop_;
+  const Duration* const byte_cost_;  // see SimCluster::SetByteCost
   const std::unique_ptr<LogWriter> real_;
 };
 

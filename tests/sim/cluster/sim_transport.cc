@@ -82,7 +82,8 @@ void SimTransport::Carry(const std::string& address, const Request& request, Mon
     }
     auto ticket = std::make_shared<Ticket>(server.admission, RequestKindOf<Request>());
     server.admission->Tick(server.clock->Now(), /*memory_bytes=*/0);
-    if (absl::Status refused = ticket->place.Enter(bytes); !refused.ok()) {
+    if (absl::Status refused = ticket->place.Enter(bytes, KeyspaceInHeader(request));
+        !refused.ok()) {
       return Answer<Response>(address, call, nullptr, std::move(refused));
     }
     CallContext context;

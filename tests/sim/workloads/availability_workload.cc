@@ -18,6 +18,7 @@ constexpr char kServedRaft[] = "served";
 constexpr char kServedOther[] = "served-other";
 constexpr char kServedQuorum[] = "served-quorum";
 constexpr char kServedSloppy[] = "served-sloppy";
+constexpr char kOverloaded[] = "overloaded";
 constexpr uint32_t kProbingClients = 6;
 constexpr uint64_t kProbedKeys = 8;
 constexpr Duration kProbePause = std::chrono::milliseconds(50);
@@ -79,7 +80,8 @@ const std::vector<AvailabilityWorkload::Kind>& AvailabilityWorkload::Kinds() {
        .writes = true,
        .settles_within = std::chrono::seconds(12)},
       {.name = "backup", .weight = 4, .attempt = &Self::BackUp},
-      {.name = "flood", .weight = 1, .attempt = &Self::Flood, .writes = true}};
+      {.name = "flood", .weight = 1, .attempt = &Self::Flood, .writes = true},
+      {.name = "overload", .weight = 1, .attempt = &Self::Overload, .writes = true}};
   return kinds;
 }
 
@@ -102,6 +104,7 @@ absl::Status PrepareAvailability(const WorkloadContext& context, kvctl::ClusterL
   const std::vector<std::pair<std::string, client::Policy>> keyspaces = {
       {kServedRaft, {.partitions = 4}},
       {kServedOther, {.partitions = 1}},
+      {kOverloaded, {.partitions = 1}},
       {kServedQuorum, {.replication = kQuorum, .partitions = 1}},
       {kServedSloppy,
        {.replication = kQuorum,
@@ -291,6 +294,29 @@ void AvailabilityWorkload::Flood(const SharedProbe& probe) {
                       }
                       End(probe, absl::OkStatus());
                     });
+}
+
+void AvailabilityWorkload::Overload(const SharedProbe& probe) {
+  if (probe->key % 2 != 0 || counts_["overloads"]++ > 0) {
+    return End(probe, absl::OkStatus());
+  }
+  context_.cluster->SetByteCost(std::chrono::microseconds(1));  // 125 such puts a second
+  SendOverload(probe, /*rounds_left=*/150);
+}
+
+void AvailabilityWorkload::SendOverload(const SharedProbe& probe, int rounds_left) {
+  if (rounds_left == 0) {
+    context_.cluster->SetByteCost(Duration(0));
+    return End(probe, absl::OkStatus());
+  }
+  for (uint64_t key = 0; key < kProbedKeys; ++key) {
+    ++open_;
+    clients_[probe->user]->core().Put(kOverloaded, ProbedKey(key), std::string(8000, 'v'),
+                                      {.timeout = std::chrono::seconds(1)},
+                                      [this](const auto& /*result*/) { --open_; });
+  }
+  context_.scheduler->After(std::chrono::milliseconds(20), "overload", kNoNode,
+                            [this, probe, rounds_left] { SendOverload(probe, rounds_left - 1); });
 }
 
 void AvailabilityWorkload::EndAttempt(const SharedProbe& probe, const absl::Status& status) {

@@ -9,6 +9,8 @@
 //   backup 0                            of a raft keyspace
 //   flood 0                             one put whose request id is five minutes ahead, and enough
 //                                       others to evict it. It is not judged, but what follows is
+//   overload 0                          once a run, three times the puts that the nodes can serve,
+//                                       for three seconds. The other requests are judged meanwhile
 //
 // Once the same tolerated fault (Trouble) has been there for kSettlesWithin, a request must be
 // served within kServedWithin. Whatever is cut or down, `kvctl health` must not say healthy while a
@@ -69,6 +71,8 @@ class AvailabilityWorkload final : public Workload {
   void PutWatched(const SharedProbe& probe);
   void BackUp(const SharedProbe& probe);
   void Flood(const SharedProbe& probe);
+  void Overload(const SharedProbe& probe);
+  void SendOverload(const SharedProbe& probe, int rounds_left);
 
   [[nodiscard]] Duration TimeLeft(const Probe& probe) const;
   void EndAttempt(const SharedProbe& probe, const absl::Status& status);

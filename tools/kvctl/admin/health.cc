@@ -6,6 +6,7 @@
 #include <set>
 #include <utility>
 
+#include "absl/functional/function_ref.h"
 #include "client/src/admin/policy_knobs.h"
 #include "fmt/format.h"
 #include "tools/kvctl/admin/cluster_survivor.h"
@@ -47,7 +48,7 @@ class Holdings {
     return static_cast<size_t>(
         std::count_if(partition.replicas.begin(), partition.replicas.end(), [this](auto replica) {
           const client::NodeStatus* status = answers_.StatusOf(replica.node_id);
-          return status != nullptr && !status->store_failed &&
+          return status != nullptr && !status->store_failed && !status->disk_exhausted &&
                  !unsound_.contains(replica.incarnation);
         }));
   }
@@ -179,6 +180,30 @@ bool IsNeeded(const NodeStatuses& answers, const client::Node& node) {
                            ReplicasAt(answers.state, node.id) > 0);
 }
 
+void AddLoadFindings(const client::Node& node, const client::NodeStatus& status,
+                     absl::FunctionRef<void(Health, const std::string&)> add) {
+  if (status.disk_full) {
+    add(Health::kDegraded,
+        fmt::format(": its DISK IS FULL, with {} of {} free, and takes no {}. Delete keys, drop "
+                    "and purge a keyspace, shorten --changes, or add nodes or disk space",
+                    BytesText(status.disk_free_bytes), BytesText(status.disk_total_bytes),
+                    status.disk_exhausted ? "writes" : "new values"));
+  }
+  if (!status.slow_reason.empty()) {
+    add(Health::kDegraded, " is slow, and gives up its leaders: " + Printable(status.slow_reason));
+  }
+  if (!status.overloaded_queue.empty()) {
+    add(Health::kHealthy,
+        fmt::format(" is at its capacity ({} queue); kvctl top shows the busiest keyspaces",
+                    Printable(status.overloaded_queue)));
+  }
+  if (node.leaders_drained) {
+    add(Health::kHealthy,
+        fmt::format(" is drained of leaders, until: kvctl node drain {} --leaders --undo",
+                    node.id));
+  }
+}
+
 void AddNodeFindings(const NodeStatuses& answers, size_t index, std::vector<Finding>* findings) {
   const client::Node& node = answers.state.nodes[index];
   const client::NodeStatusResult& answer = answers.statuses[index];
@@ -206,7 +231,8 @@ void AddNodeFindings(const NodeStatuses& answers, size_t index, std::vector<Find
     add(Health::kDegraded, fmt::format(": its clock is {:.1f} s {} the others'", std::abs(seconds),
                                        seconds > 0 ? "ahead of" : "behind"));
   }
-  if (status.disk_free_bytes < status.disk_total_bytes / 10) {
+  AddLoadFindings(node, status, add);
+  if (!status.disk_full && status.disk_free_bytes < status.disk_total_bytes / 10) {
     add(status.disk_free_bytes < kDiskFreeBytesMin ? Health::kDegraded : Health::kHealthy,
         fmt::format(": its disk is nearly full, with {} of {} free",
                     BytesText(status.disk_free_bytes), BytesText(status.disk_total_bytes)));

@@ -29,6 +29,7 @@ struct NodeSettingsFlags {
 struct DrainFlags {
   uint64_t node = 0;
   bool undo = false;
+  bool leaders = false;
   bool wait = false;
   bool dry_run = false;
   bool yes = false;  // remove
@@ -242,7 +243,67 @@ int AwaitDrain(Context& context, client::Client* client, uint64_t node) {
   return WaitUntilEnded(context, look(), look);
 }
 
+// Waits until the node leads only partitions that have no other replica. Returns the exit code.
+int AwaitLeadersGone(Context& context, ClusterLink& link, uint64_t node) {
+  const auto look = [&] {
+    NodeStatuses answers;
+    if (const client::Result asked = AskForHealth(link, &answers); !asked.ok()) {
+      return WaitState::Unseen(asked);
+    }
+    const auto listed = answers.replicas.find(node);
+    if (listed == answers.replicas.end() || !listed->second.ok()) {
+      return IsHeardByOthers(answers, node) ? WaitState::Pending([node] {
+        return fmt::format("node {} does not answer", node);
+      })
+                                            : WaitState::Ended();
+    }
+    const auto left =
+        static_cast<size_t>(std::ranges::count_if(listed->second.replicas, [](const auto& each) {
+          return each.role == client::ReplicaRole::kLeader && each.voters.size() > 1;
+        }));
+    return left == 0 ? WaitState::Ended() : WaitState::Pending([node, left] {
+      return fmt::format(
+          "node {} leads {}; each needs a replica that is up to date, and neither full nor drained",
+          node, Counted(left, "partition"));
+    });
+  };
+  return WaitUntilEnded(context, look(), look);
+}
+
+int DrainLeaders(Context& context, client::Client* client, const DrainFlags& flags) {
+  const auto result =
+      client->DrainLeaders(flags.node, flags.undo, context.admin_options(flags.dry_run));
+  if (!result.ok()) {
+    return context.Fail(result);
+  }
+  const bool waits = flags.wait && !flags.undo && !flags.dry_run;
+  if (waits) {
+    context.NoteApplied("the drain was accepted, and kvctl node list shows the leaders");
+    ClusterLink link = LinkOf(context);
+    if (const int code = AwaitLeadersGone(context, link, flags.node); code != kExitDone) {
+      return code;
+    }
+  }
+  if (!context.brief()) {
+    Table table({"node", "leaders drained"});
+    table.Add({fmt::to_string(flags.node), result.node.leaders_drained ? "yes" : "no"});
+    context.Print(table, {{"node", flags.node},
+                          {"leaders_drained", result.node.leaders_drained},
+                          {"changed", result.changed && !flags.dry_run}});
+  }
+  context.Remark(
+      flags.undo ? fmt::format("node {} {} lead again", flags.node, flags.dry_run ? "would" : "may")
+                 : fmt::format("node {} {} its leaders, and keeps its replicas", flags.node,
+                               flags.dry_run ? "would hand over"
+                               : waits       ? "has handed over"
+                                             : "hands over"));
+  return kExitDone;
+}
+
 int RunNodeDrain(Context& context, client::Client* client, const DrainFlags& flags) {
+  if (flags.leaders) {
+    return DrainLeaders(context, client, flags);
+  }
   auto result = client->DrainNode(flags.node, flags.undo, context.admin_options(flags.dry_run));
   if (!result.ok()) {
     return context.Fail(result);
@@ -324,12 +385,14 @@ void AddNodeCommand(Command& root) {
 
   Command& drain = node.Add("drain", "Move all replicas off a node", RunNodeDrain, flags);
   drain.Argument("NODE", &flags.node);
-  drain.Flag("--undo", &flags.undo, "allow replicas on the node again");
-  drain.Flag("--wait", &flags.wait, "wait until the node has no replicas");
+  drain.Flag("--leaders", &flags.leaders, "move only its leaders away, and keep its replicas");
+  drain.Flag("--undo", &flags.undo, "allow replicas, or leaders, on the node again");
+  drain.Flag("--wait", &flags.wait, "wait until the node has no replicas, or leaders");
   drain.Flag("--dry-run", &flags.dry_run, "only show what would be moved");
   drain.examples = {
       {"kvctl node drain 3 --dry-run", "show the planned moves"},
       {"kvctl node drain 3 --wait", "return when node 3 can be stopped for good"},
+      {"kvctl node drain 3 --leaders --wait", "prepare for work that slows node 3 down"},
       {"kvctl node drain 3 --undo", "allow replicas on it again; none move back by themselves"}};
 
   Command& remove =

@@ -99,6 +99,7 @@ Json NodeJson(const client::Node& node, const client::NodeStatusResult& answer) 
           {"zone", node.zone},
           {"weight", node.weight},
           {"drained", node.drained},
+          {"leaders_drained", node.leaders_drained},
           {"removed", node.removed},
           {"feature_level", node.feature_level},
           {"alive", answer.ok()},

@@ -225,6 +225,7 @@ Json LoadJson(const LoadResult& load, size_t limit, bool base64) {
     Json& row = keyspaces.emplace_back(Json{{"keyspace", keyspace.name()}});
     row.update(RatesJson(keyspace.rates(), total));
     row.update({{"failures_per_second", Rounded(keyspace.failures())},
+                {"shed_per_second", Rounded(keyspace.shed())},
                 {"read_ms", BucketsJson(keyspace.read_latencies())},
                 {"write_ms", BucketsJson(keyspace.write_latencies())},
                 {"keys_withheld", keyspace.keys_withheld()}});

@@ -58,6 +58,13 @@ std::string TopText(const Context& context, const Json& load, size_t limit) {
   }
   std::string text =
       load["keyspaces"].empty() ? "no requests in the last seconds\n" : keyspaces.Aligned();
+  for (const Json& row : load["keyspaces"]) {
+    if (row["shed_per_second"] > 0) {
+      text += Wrapped(fmt::format(
+          "{} sends more than the nodes can serve: {} requests a second are refused (kvctl health)",
+          row["keyspace"].get<std::string>(), PerSecond(row["shed_per_second"])));
+    }
+  }
   for (const std::string list : {"partitions", "keys"}) {
     Table table(
         {"keyspace", list == "keys" ? "key" : "partition", "reads/s", "writes/s", "of keyspace"});

@@ -1,0 +1,440 @@
+#include "server/storage/disk_space.h"
+
+#include <rocksdb/db.h>
+#include <rocksdb/listener.h>
+#include <rocksdb/sst_file_manager.h>
+#include <algorithm>
+#include <cstdlib>
+#include <utility>
+#include <vector>
+
+#include "fmt/format.h"
+#include "server/runtime/log.h"
+#include "server/runtime/volume.h"
+#include "server/storage/rocks.h"
+#include "server/storage/rocks_metrics.h"
+
+namespace quorate {
+namespace {
+
+constexpr int64_t kUnitsInCapacity = 128;
+constexpr int64_t kUnitBytesMin = int64_t{256} << 10;
+constexpr int64_t kUnitBytesMax = int64_t{256} << 20;
+// The units of room below which each DiskLevel from kLow on begins. It ends two units higher.
+constexpr std::array<int64_t, 3> kLevelUnits = {20, 16, 4};
+constexpr int64_t kRecoveryUnits = 2;
+// The units that each Use must leave. A follower takes whatever an equally full leader has taken.
+constexpr std::array<int64_t, 4> kUseUnits = {16, 10, 4, 3};
+// Compact must leave half of the room, within these limits.
+constexpr int64_t kWatchdogUnitsMin = 1;
+constexpr int64_t kWatchdogUnitsMax = 6;
+constexpr int kShrinkStepsMax = 256;
+constexpr Duration kSnapshotRetryInterval = std::chrono::minutes(10);
+// A value may be in the log's two kinds of files, in the data and in the kept changes at once.
+constexpr int64_t kCopiesOfValue = 4;
+constexpr int64_t kWriteOverheadBytes = 256;
+constexpr int64_t kMeasureEveryBytesMax = int64_t{64} << 20;
+constexpr Duration kLastingAfter = std::chrono::seconds(4);
+constexpr Duration kBallastInterval = std::chrono::minutes(1);
+// RocksDB fails a store whose files exceed its limit, and only postpones a compaction that comes
+// within a buffer of the limit. So both are raised by more than any disk holds.
+constexpr uint64_t kBeyondAnyDisk = uint64_t{1} << 60;
+
+int64_t UnitFor(int64_t capacity) {
+  return std::clamp(capacity / kUnitsInCapacity, kUnitBytesMin, kUnitBytesMax);
+}
+
+// Scales the sizes so that one compaction reads about eight units at most. When space is short,
+// compactions may have to wait, and writes must not wait for them: drops are writes too.
+void ScaleOptions(uint64_t unit, bool is_short, rocksdb::Options* options) {
+  options->write_buffer_size = std::min(options->write_buffer_size, unit);
+  options->arena_block_size =
+      std::clamp<size_t>(options->write_buffer_size >> 15 << 12, 1 << 12, 1 << 20);
+  options->target_file_size_base = std::min(options->target_file_size_base, unit / 2);
+  options->max_bytes_for_level_base = std::min(options->max_bytes_for_level_base, 2 * unit);
+  options->max_compaction_bytes = std::min(25 * options->target_file_size_base, 3 * unit);
+  options->manifest_preallocation_size = std::min(options->manifest_preallocation_size, unit / 4);
+  if (is_short) {
+    options->level0_slowdown_writes_trigger = options->level0_stop_writes_trigger = 1 << 30;
+    options->soft_pending_compaction_bytes_limit = options->hard_pending_compaction_bytes_limit = 0;
+  }
+}
+
+// Returns whether RocksDB is about to stall writes.
+bool HasBacklog(rocksdb::DB* db, const rocksdb::Options& options) {
+  std::string files;
+  db->GetProperty(rocksdb::DB::Properties::kNumFilesAtLevelPrefix + "0", &files);
+  return std::strtol(files.c_str(), nullptr, 10) >= options.level0_slowdown_writes_trigger - 4 ||
+         ReadRocksProperty(db, rocksdb::DB::Properties::kNumImmutableMemTable) + 1 >=
+             static_cast<uint64_t>(options.max_write_buffer_number);
+}
+
+// Returns the most that a compaction out of level 0 reads.
+uint64_t BytesInFirstLevels(rocksdb::DB* db) {
+  rocksdb::ColumnFamilyMetaData files;
+  db->GetColumnFamilyMetaData(&files);
+  return files.levels.at(0).size + files.levels.at(1).size;
+}
+
+// CompactRange reads levels 0 and 1 all at once, which may not fit. So this moves their files down
+// one at a time, for as long as RocksDB has room for each.
+void ShrinkFirstLevels(rocksdb::DB* db, uint64_t unit, const std::atomic<bool>& stopped) {
+  rocksdb::CompactionOptions options;
+  options.compression = rocksdb::kDisableCompressionOption;  // as the store is configured
+  options.output_file_size_limit = db->GetOptions().target_file_size_base;
+  bool has_moved = true;
+  for (int step = 0; step < kShrinkStepsMax && has_moved && !stopped; ++step) {
+    rocksdb::ColumnFamilyMetaData store;
+    db->GetColumnFamilyMetaData(&store);
+    if (store.levels[0].size + store.levels[1].size <= 3 * unit) {
+      return;
+    }
+    has_moved = store.levels[1].size > 2 * unit &&
+                std::ranges::any_of(store.levels[1].files, [&](const auto& file) {
+                  return db->CompactFiles(options, {file.name}, 2).ok();
+                });
+    const auto& newest_first = store.levels[0].files;
+    has_moved = has_moved || (!newest_first.empty() &&
+                              db->CompactFiles(options, {newest_first.back().name}, 1).ok());
+  }
+}
+
+// Returns keys that divide the range into pieces of about this size, and then `end`. RocksDB's own
+// pieces have no bound: they include all that lies below the gap between two files.
+std::vector<std::string> EndsOfPieces(rocksdb::DB* db, const std::string& begin,
+                                      const std::string& end, uint64_t piece_bytes) {
+  std::vector<rocksdb::LiveFileMetaData> files;
+  db->GetLiveFilesMetaData(&files);
+  std::ranges::sort(files, {}, &rocksdb::LiveFileMetaData::largestkey);
+  std::vector<std::string> ends;
+  uint64_t bytes = 0;
+  for (const rocksdb::LiveFileMetaData& file : files) {
+    bytes += begin < file.largestkey && file.largestkey < end ? file.size : 0;
+    if (bytes >= piece_bytes) {
+      ends.push_back(file.largestkey);
+      bytes = 0;
+    }
+  }
+  ends.push_back(end);
+  return ends;
+}
+
+// RocksDB keeps the output of a cancelled compaction for hours, unless it is made to look for it.
+void DeleteStrayFiles(rocksdb::DB* db) {
+  db->DisableFileDeletions().PermitUncheckedError();
+  db->EnableFileDeletions(/*force=*/false).PermitUncheckedError();
+}
+
+}  // namespace
+
+// Looks at the disk after each new file, because the output of Compact cannot be foreseen.
+class DiskSpace::Watchdog final : public rocksdb::EventListener {
+ public:
+  explicit Watchdog(DiskSpace* space) : space_(space) {}
+
+  void OnTableFileCreated(const rocksdb::TableFileCreationInfo& /*file*/) override {
+    const int64_t bytes_min = space_->watchdog_bytes_;
+    if (bytes_min == 0) {
+      return;
+    }
+    const auto free =
+        static_cast<int64_t>(SpaceOfVolume(space_->env_, space_->options_.folder).free_bytes);
+    if (free - space_->memtable_bytes_ < bytes_min) {
+      space_->cancels_compaction_ = true;
+    }
+    space_->Refresh();
+  }
+
+ private:
+  DiskSpace* const space_;
+};
+
+DiskSpace::DiskSpace(const Runtime& runtime, Options options)
+    : runtime_(runtime),
+      env_(runtime.env != nullptr ? runtime.env : rocksdb::Env::Default()),
+      options_(std::move(options)) {
+  has_ballast_ = true;
+  DeleteBallast();
+  if (const VolumeSpace space = SpaceOfVolume(env_, options_.folder); space.total_bytes != 0) {
+    room_ = static_cast<int64_t>(space.free_bytes);
+    unit_ =
+        UnitFor(static_cast<int64_t>(space.free_bytes + SizeOfDirectory(env_, options_.folder)));
+    for (Tracked& store : stores_) {
+      store.files.reset(rocksdb::NewSstFileManager(env_));
+      store.files->SetCompactionBufferSize(kBeyondAnyDisk);
+      store.files->SetMaxAllowedSpaceUsage(kBeyondAnyDisk);  // until the files have been counted
+    }
+  }
+}
+
+DiskSpace::~DiskSpace() = default;
+
+void DiskSpace::Configure(Store store, rocksdb::Options* options) {
+  Tracked& tracked = stores_[static_cast<size_t>(store)];
+  tracked.configured = std::make_shared<const rocksdb::Options>(*options);
+  if (unit_ != 0) {
+    ScaleOptions(static_cast<uint64_t>(unit_), room_ < kLevelUnits[0] * unit_, options);
+    options->ignore_max_compaction_bytes_for_input = false;
+    options->sst_file_manager = tracked.files;
+    options->listeners.push_back(std::make_shared<Watchdog>(this));
+    if (room_ > unit_ * kUnitsInCapacity / 2) {
+      tracked.files->SetMaxAllowedSpaceUsage(0);
+    }
+  }
+}
+
+void DiskSpace::Start(rocksdb::DB* log, rocksdb::DB* data) {
+  stores_[static_cast<size_t>(Store::kLog)].db = log;
+  stores_[static_cast<size_t>(Store::kData)].db = data;
+  Measure();
+}
+
+void DiskSpace::Stop() { cancels_compaction_ = stopped_ = true; }
+
+void DiskSpace::Refresh() {
+  if (unit_ != 0 && !measure_scheduled_.exchange(true)) {
+    runtime_.log_writer->Post([this] { Measure(); });
+  }
+}
+
+void DiskSpace::Measure() {
+  measure_scheduled_ = false;
+  if (unit_ == 0) {
+    return;
+  }
+  const int64_t taken = taken_;
+  applied_ = 0;
+  uint64_t in_memory = 0;
+  uint64_t in_files = 0;
+  bool has_backlog = false;
+  bool stuck_changes = false;
+  for (Tracked& store : stores_) {
+    in_memory += ReadRocksProperty(store.db, rocksdb::DB::Properties::kCurSizeAllMemTables);
+    in_files += store.files->GetTotalSize();
+    const bool is_behind = HasBacklog(store.db, *store.configured);
+    const bool is_stuck = is_behind && BytesInFirstLevels(store.db) > CompactionBytesMax(store);
+    stuck_changes |= store.stuck.exchange(is_stuck) != is_stuck;
+    has_backlog = has_backlog || (is_behind && !is_stuck);
+  }
+  const VolumeSpace space = SpaceOfVolume(env_, options_.folder);
+  if (space.total_bytes == 0) {
+    return;
+  }
+  memtable_bytes_ = static_cast<int64_t>(in_memory);
+  room_ = static_cast<int64_t>(space.free_bytes) - memtable_bytes_;
+  taken_before_ = taken;
+  taken_ -= taken;
+  capacity_ = static_cast<int64_t>(space.free_bytes + in_files);
+  const bool was_short = state().level != DiskLevel::kHasRoom;
+  const bool unit_changes = std::abs(UnitFor(capacity_) - unit_) > unit_ / 4;
+  unit_ = unit_changes ? UnitFor(capacity_) : unit_.load();
+  SetLevel(room_, unit_);
+  LimitCompactions();
+  const bool is_short = state().level != DiskLevel::kHasRoom;
+  runtime_.pressure->SetBacklog(has_backlog && !is_short);
+  if (state().level == DiskLevel::kExhausted) {
+    DeleteBallast();
+  } else if (const MonotonicTime now = runtime_.clock->Now();
+             !is_short && !has_ballast_ && now >= next_ballast_at_) {
+    next_ballast_at_ = now + kBallastInterval;
+    runtime_.background->Post([this] { MakeBallast(); });
+  }
+  if ((unit_changes || stuck_changes || is_short != was_short) &&
+      !resize_scheduled_.exchange(true)) {
+    runtime_.background->Post([this] { Resize(); });
+  }
+}
+
+void DiskSpace::SetLevel(int64_t room, int64_t unit) {
+  const DiskLevel before = state().level;
+  size_t reached = 0;
+  while (reached < kLevelUnits.size() &&
+         room < unit * (kLevelUnits[reached] +
+                        (reached < static_cast<size_t>(before) ? kRecoveryUnits : 0))) {
+    ++reached;
+  }
+  const auto level = static_cast<DiskLevel>(reached);
+  const MonotonicTime now = runtime_.clock->Now();
+  level_rose_at_ = level > before ? now : level_rose_at_;
+  state_ = {.level = level, .lasting = reached > 0 && now - level_rose_at_ >= kLastingAfter};
+  if (level != before) {
+    constexpr std::array kNames = {"has room", "low", "full", "exhausted"};
+    LogWarning("disk_space/level", {{"disk", kNames[reached]},
+                                    {"room_bytes", room},
+                                    {"full_below_bytes", unit * kLevelUnits[1]}});
+  }
+}
+
+uint64_t DiskSpace::CompactionBytesMax(const Tracked& store) const {
+  const auto quarter =
+      static_cast<uint64_t>(std::max<int64_t>(room_ - (kLevelUnits[2] * unit_), 0) / 4);
+  return &store == &stores_[static_cast<size_t>(Store::kData)] ? 3 * quarter : quarter;
+}
+
+void DiskSpace::LimitCompactions() {
+  const MutexLock lock(&mutex_);
+  for (const Tracked& store : stores_) {
+    store.files->SetMaxAllowedSpaceUsage(
+        store.forced ? 0
+                     : kBeyondAnyDisk + store.files->GetTotalSize() + CompactionBytesMax(store));
+  }
+}
+
+// The watchdog cannot cancel RocksDB's own compactions, so none may start while there is no limit.
+void DiskSpace::Force(Tracked* store, bool forced) {
+  if (forced) {
+    store->db->SetOptions({{"disable_auto_compactions", "true"}}).PermitUncheckedError();
+  }
+  store->forced = forced;
+  LimitCompactions();
+  if (!forced) {
+    store->db->SetOptions({{"disable_auto_compactions", "false"}}).PermitUncheckedError();
+  }
+}
+
+void DiskSpace::Resize() {
+  resize_scheduled_ = false;
+  for (const Tracked& store : stores_) {
+    rocksdb::Options now = *store.configured;
+    ScaleOptions(static_cast<uint64_t>(unit_), state().level != DiskLevel::kHasRoom || store.stuck,
+                 &now);
+    using std::to_string;
+    const rocksdb::Status status = store.db->SetOptions(
+        {{"write_buffer_size", to_string(now.write_buffer_size)},
+         {"arena_block_size", to_string(now.arena_block_size)},
+         {"target_file_size_base", to_string(now.target_file_size_base)},
+         {"max_bytes_for_level_base", to_string(now.max_bytes_for_level_base)},
+         {"max_compaction_bytes", to_string(now.max_compaction_bytes)},
+         {"level0_slowdown_writes_trigger", to_string(now.level0_slowdown_writes_trigger)},
+         {"level0_stop_writes_trigger", to_string(now.level0_stop_writes_trigger)},
+         {"soft_pending_compaction_bytes_limit",
+          to_string(now.soft_pending_compaction_bytes_limit)},
+         {"hard_pending_compaction_bytes_limit",
+          to_string(now.hard_pending_compaction_bytes_limit)}});
+    if (!status.ok()) {
+      LogWarning("disk_space/not_resized", {{"error", status.ToString()}});
+    }
+  }
+}
+
+void DiskSpace::MakeBallast() {
+  const VolumeSpace space = SpaceOfVolume(env_, options_.folder);
+  const uint64_t bytes =
+      std::min(options_.ballast_bytes_max,
+               std::max(space.total_bytes / 100, static_cast<uint64_t>(kLevelUnits[2] * unit_)));
+  if (bytes > 0 && room_ - (kLevelUnits[0] * unit_) > 4 * static_cast<int64_t>(bytes)) {
+    has_ballast_ = ReserveSpace(env_, options_.folder + "/ballast", bytes);
+  }
+}
+
+void DiskSpace::DeleteBallast() {
+  const std::string path = options_.folder + "/ballast";
+  if (has_ballast_.exchange(false) && env_->FileExists(path).ok()) {
+    env_->DeleteFile(path).PermitUncheckedError();
+  }
+}
+
+DiskSpace::Fit DiskSpace::Take(Use use, size_t bytes) {
+  const int64_t unit = unit_.load(std::memory_order_relaxed);
+  if (unit == 0) {
+    return Fit::kYes;
+  }
+  const int64_t cost = (kCopiesOfValue * static_cast<int64_t>(bytes)) + kWriteOverheadBytes;
+  const int64_t left = room_ - cost - (unit * kUseUnits[static_cast<size_t>(use)]);
+  if (left < 0) {
+    return Fit::kNo;
+  }
+  const bool fits = left >= taken_ + taken_before_;
+  if (!fits || taken_.fetch_add(cost) + cost >= std::min(2 * unit, kMeasureEveryBytesMax)) {
+    Refresh();
+  }
+  return fits ? Fit::kYes : Fit::kLater;
+}
+
+void DiskSpace::NoteApplied(size_t bytes) {
+  if ((applied_ += static_cast<int64_t>(bytes)) > unit_ / 2) {
+    Refresh();
+  }
+}
+
+absl::Status DiskSpace::CheckSnapshotFits(ReplicaId replica, uint64_t written, uint64_t bytes) {
+  const VolumeSpace space = SpaceOfVolume(env_, options_.folder);
+  if (space.total_bytes == 0) {
+    return absl::OkStatus();
+  }
+  const MonotonicTime now = runtime_.clock->Now();
+  const MutexLock lock(&mutex_);
+  std::erase_if(too_large_, [now](const auto& each) { return now >= each.second.second; });
+  const auto known = too_large_.find(replica);
+  const uint64_t size =
+      std::max(written + bytes, known == too_large_.end() ? 0 : known->second.first);
+  // A small one, such as that of the cluster state, counts like the entries that it stands for.
+  const Use use = size <= static_cast<uint64_t>(unit_) ? Use::kFollower : Use::kValue;
+  const uint64_t needed =
+      size - written +
+      static_cast<uint64_t>((kUseUnits[static_cast<size_t>(use)] * unit_) + memtable_bytes_);
+  if (space.free_bytes >= needed) {
+    return absl::OkStatus();
+  }
+  if (written > 0 || size == bytes) {
+    too_large_[replica] = {size + (size / 4), now + kSnapshotRetryInterval};
+  }
+  return absl::UnavailableError(fmt::format(
+      "the disk has {} MiB free, and a copy of the replica needs at least {} MiB: add disk space",
+      space.free_bytes >> 20, (needed >> 20) + 1));
+}
+
+absl::Status DiskSpace::Compact(Store store, const std::string& begin, const std::string& end) {
+  Tracked& tracked = stores_[static_cast<size_t>(store)];
+  const MutexLock lock(&compact_mutex_);
+  watchdog_bytes_ = std::clamp(room_ / 2, kWatchdogUnitsMin * unit_, kWatchdogUnitsMax * unit_);
+  const auto run = [&](const rocksdb::Slice& from, const rocksdb::Slice& to) {
+    rocksdb::CompactRangeOptions options;
+    options.exclusive_manual_compaction = false;
+    options.allow_write_stall = true;
+    // Else a file may be moved down whole, with its tombstones.
+    options.bottommost_level_compaction = rocksdb::BottommostLevelCompaction::kForceOptimized;
+    options.canceled = &cancels_compaction_;
+    cancels_compaction_ = false;
+    rocksdb::Status status = stopped_
+                                 ? rocksdb::Status::ShutdownInProgress()
+                                 : tracked.db->CompactRange(options, end.empty() ? nullptr : &from,
+                                                            end.empty() ? nullptr : &to);
+    if (status.IsManualCompactionPaused()) {
+      DeleteStrayFiles(tracked.db);
+    }
+    return status;
+  };
+  rocksdb::Status status = state().level == DiskLevel::kHasRoom
+                               ? run(begin, end)
+                               : rocksdb::Status::CompactionTooLarge();
+  // RocksDB expects as much output as input, but here most of the input is deleted.
+  if (status.IsCompactionTooLarge() && room_ > kWatchdogUnitsMin * unit_) {
+    if (std::cmp_greater(BytesInFirstLevels(tracked.db), room_ - watchdog_bytes_)) {
+      ShrinkFirstLevels(tracked.db, static_cast<uint64_t>(unit_), stopped_);
+    }
+    Force(&tracked, true);
+    status = rocksdb::Status::OK();
+    std::string from = begin;
+    for (const std::string& to :
+         EndsOfPieces(tracked.db, begin, end, 2 * static_cast<uint64_t>(unit_))) {
+      status = status.ok() ? run(std::exchange(from, to), to) : status;
+    }
+    Force(&tracked, false);
+  }
+  watchdog_bytes_ = 0;
+  Refresh();
+  return StatusFromRocks(status, "compact");
+}
+
+uint64_t DiskSpace::KeptLogBytesMax() const {
+  return unit_ == 0 ? UINT64_MAX
+                    : static_cast<uint64_t>(state().level == DiskLevel::kHasRoom ? capacity_ / 16
+                                                                                 : unit_.load());
+}
+
+bool DiskSpace::IsOverHalfFull() const {
+  return unit_ != 0 && room_ - (kLevelUnits[0] * unit_) < capacity_ / 2;
+}
+
+}  // namespace quorate

@@ -1,0 +1,126 @@
+#ifndef SERVER_STORAGE_DISK_SPACE_H_
+#define SERVER_STORAGE_DISK_SPACE_H_
+
+#include <array>
+#include <atomic>
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "absl/status/status.h"
+#include "common/mutex.h"
+#include "server/runtime/disk_state.h"
+#include "server/runtime/runtime.h"
+
+namespace rocksdb {
+class DB;
+class SstFileManager;
+struct Options;
+}  // namespace rocksdb
+
+namespace quorate {
+
+// Keeps a node's own writes from filling its disk (docs/decisions/0033-a-disk-never-fills.md). It
+// measures the free space, counts the writes since then, and holds back compactions that do not
+// fit. Its limits and RocksDB's buffers and files are multiples of one unit, which follows the
+// space that the node can use. On a volume of unknown size, everything fits.
+//
+// The node owns it, and it outlives the stores. It uses them only on the node's loops. Thread-safe.
+class DiskSpace {
+ public:
+  enum class Store : uint8_t { kLog, kData };
+  // Each of these may go further into the reserve than the one before.
+  enum class Use : uint8_t { kCopy, kValue, kDeletion, kFollower };
+  enum class Fit : uint8_t { kYes, kLater, kNo };
+
+  struct Options {
+    std::string folder;  // on the volume of both stores
+    // The most that the ballast file may hold. The node deletes it when others fill the disk.
+    uint64_t ballast_bytes_max = 0;
+  };
+
+  // Deletes the ballast, since the stores may need its space to open. Blocks on the disk.
+  DiskSpace(const Runtime& runtime, Options options);
+  ~DiskSpace();
+
+  // Call Configure on each store's options, and Start once both are open.
+  void Configure(Store store, rocksdb::Options* options);
+  void Start(rocksdb::DB* log, rocksdb::DB* data);
+  // Cancels Compact, now and later.
+  void Stop();
+
+  // Measures soon, on the log writer's loop. Call it a few times a second.
+  void Refresh();
+  // Counts a write of this size to both stores, if it fits. kLater: others are still under way.
+  [[nodiscard]] Fit Take(Use use, size_t bytes);
+  // Reports a write to the data store, which may be far larger than its command.
+  void NoteApplied(size_t bytes);
+  // Returns an error if a file for an incoming replica may not grow by `bytes`, or if an earlier
+  // one has shown that it will not fit. Blocks on the disk.
+  [[nodiscard]] absl::Status CheckSnapshotFits(ReplicaId replica, uint64_t written, uint64_t bytes);
+  // Compacts a range, or with an empty `end` the whole store, and gives up before the disk is full.
+  absl::Status Compact(Store store, const std::string& begin, const std::string& end);
+
+  [[nodiscard]] DiskState state() const { return state_.load(std::memory_order_relaxed); }
+  // Returns how much all Raft logs together should keep of the entries that are applied.
+  [[nodiscard]] uint64_t KeptLogBytesMax() const;
+  // Returns whether a second copy of the data would not fit.
+  [[nodiscard]] bool IsOverHalfFull() const;
+
+ private:
+  class Watchdog;
+  struct Tracked {
+    rocksdb::DB* db = nullptr;
+    std::shared_ptr<rocksdb::SstFileManager> files;
+    std::shared_ptr<const rocksdb::Options> configured;  // before any scaling
+    std::atomic<bool> forced{false};  // a compaction runs that only the watchdog limits
+    std::atomic<bool> stuck{
+        false};  // its compactions may not fit, so writes must not wait for them
+  };
+
+  void Measure();
+  void SetLevel(int64_t room, int64_t unit);
+  [[nodiscard]] uint64_t CompactionBytesMax(const Tracked& store) const;
+  void LimitCompactions();
+  void Force(Tracked* store, bool forced);
+  // These run on the background loop.
+  void Resize();
+  void MakeBallast();
+  void DeleteBallast();
+
+  const Runtime runtime_;
+  rocksdb::Env* const env_;
+  const Options options_;
+  std::array<Tracked, 2> stores_;
+
+  std::atomic<int64_t> unit_{0};  // 0: the volume's size is unknown
+  std::atomic<int64_t> capacity_{0};
+  std::atomic<int64_t> memtable_bytes_{0};
+  // The free space, less the memtables, at the last measurement.
+  std::atomic<int64_t> room_{0};
+  // The cost of the writes since then, and of those just before, which may not have shown yet.
+  std::atomic<int64_t> taken_{0};
+  std::atomic<int64_t> taken_before_{0};
+  std::atomic<int64_t> applied_{0};
+  std::atomic<int64_t> watchdog_bytes_{0};  // Compact must leave this much; 0: it does not run
+  std::atomic<DiskState> state_;
+  std::atomic<bool> measure_scheduled_{false};
+  std::atomic<bool> resize_scheduled_{false};
+  std::atomic<bool> has_ballast_{false};
+  std::atomic<bool> cancels_compaction_{false};
+  std::atomic<bool> stopped_{false};
+  Mutex compact_mutex_;  // only loops that may block take it
+  Mutex mutex_;          // also orders the calls of LimitCompactions
+  // For each replica whose snapshot did not fit: its least size, and until when to believe that.
+  std::map<ReplicaId, std::pair<uint64_t, MonotonicTime>> too_large_ ABSL_GUARDED_BY(mutex_);
+  // Only Measure uses these.
+  MonotonicTime level_rose_at_{};
+  MonotonicTime next_ballast_at_{};
+};
+
+}  // namespace quorate
+
+#endif  // SERVER_STORAGE_DISK_SPACE_H_

@@ -1,0 +1,81 @@
+"""Real nodes on small volumes that fill, and a drain of leaders (docs/operating/pressure.md)."""
+
+import base64
+import json
+import os
+import shutil
+import subprocess
+import unittest
+
+import cluster
+import wired
+from cluster import DONE, PATIENCE_S, ClusterTest, wait_until
+
+DISK_BYTES = 135_000_000
+needs_namespace = unittest.skipUnless(wired.is_inside(), "missing capability: network-namespaces")
+
+
+class PressureTest(ClusterTest):
+    def start_on_small_disks(self, count):
+        nodes = self.new_cluster(count)
+        for number, node in enumerate(nodes.nodes):
+            node.data_dir = os.path.join(nodes.folder, f"disk{number}")
+            os.mkdir(node.data_dir)
+            subprocess.run(["mount", "-t", "tmpfs", "-o", f"size={DISK_BYTES}", "none", node.data_dir], check=True)
+            self.addCleanup(subprocess.run, ["umount", "--lazy", node.data_dir], check=True)
+        nodes.start_and_init()
+        nodes.create_keyspace("config", "--partitions", "1")
+        self.assert_code(DONE, nodes.kvctl_again("put", "config", "a", "1"))
+        return nodes
+
+    @needs_namespace
+    def test_an_import_that_fills_all_disks_leaves_a_cluster_that_can_be_cleaned_up(self):
+        nodes = self.start_on_small_disks(3)
+        nodes.create_keyspace("events")
+        path = os.path.join(nodes.folder, "events.jsonl")
+        with open(path, "w", encoding="ascii") as file:
+            for key in range(DISK_BYTES // 30_000):
+                print(json.dumps({"key": str(key), "value_b64": base64.b64encode(os.urandom(30_000)).decode()}),
+                      file=file)
+        self.assertIn("drop and purge a keyspace", nodes.kvctl("import", "events", path).errors)
+        self.assertGreater(int(nodes.kvctl_again("count", "events", output="raw").output) * 30_000, DISK_BYTES / 2)
+        for node in nodes.nodes:
+            node.kill()
+        nodes.start()
+        self.assertEqual(nodes.kvctl_again("get", "config", "a", output="raw").output, "1")
+        self.assert_code(DONE, nodes.kvctl_again("keyspace", "drop", "events", "--yes"))
+        nodes.kvctl_again("keyspace", "purge", "events")  # unless the nodes were faster
+        wait_until(lambda: all(shutil.disk_usage(node.data_dir).free > DISK_BYTES * 0.6 for node in nodes.nodes),
+                   PATIENCE_S, "the space returns")
+        wait_until(lambda: nodes.kvctl("put", "config", "a", "2").code == DONE, PATIENCE_S, "values are taken")
+        for node in nodes.nodes:
+            self.assertNotIn("No space left", node.log())
+
+    @needs_namespace
+    def test_the_ballast_lets_a_node_start_on_a_disk_that_another_program_has_filled(self):
+        nodes = self.start_on_small_disks(1)
+        node = nodes.nodes[0]
+        node.stop()
+        with open(os.path.join(node.data_dir, "foreign"), "wb") as file:
+            os.posix_fallocate(file.fileno(), 0, shutil.disk_usage(node.data_dir).free)
+        node.start()
+        node.wait_ready()
+        self.assertEqual(nodes.kvctl_again("get", "config", "a", output="raw").output, "1")
+        self.assert_code(DONE, nodes.kvctl_again("del", "config", "a"))
+
+    def test_a_drain_of_leaders_waits_for_them_and_is_named_by_health(self):
+        nodes = self.new_cluster(3)
+        nodes.start_and_init()
+        nodes.create_keyspace("t")
+        drained = nodes.kvctl_again("node", "drain", "2", "--leaders", "--wait").json()
+        self.assertEqual((drained["node"], drained["leaders_drained"]), (2, True))
+        wait_until(lambda: nodes.kvctl_again("node", "list").json()["nodes"][1]["leaders"] == 0, PATIENCE_S,
+                   "it leads nothing")
+        self.assertIn("--leaders --undo", nodes.kvctl_again("health", "--wait", "30s").output)
+        self.assertFalse(nodes.kvctl_again("node", "drain", "2", "--leaders", "--undo").json()["leaders_drained"])
+        self.assertIn("there is no node 9", nodes.kvctl("node", "drain", "9", "--leaders").errors)
+
+
+if __name__ == "__main__":
+    wired.isolate()
+    cluster.main()

@@ -1,0 +1,112 @@
+// Whole nodes whose own writes would fill their disks.
+#include <string>
+
+#include "gmock/gmock.h"
+#include "gtest/gtest.h"
+#include "proto/error_detail.h"
+#include "tests/sim/cluster/operated_nodes.h"
+
+namespace quorate::sim {
+namespace {
+
+class FillingDiskTest : public ::testing::TestWithParam<client::Replication>,
+                        protected OperatedNodes {
+ protected:
+  static constexpr uint64_t kDiskBytes = 24 << 20;
+  static constexpr size_t kValueBytes = 32 << 10;
+
+  FillingDiskTest() : OperatedNodes(/*seed=*/72, /*nodes=*/3) {
+    cluster_.SetReclaims(true);
+    for (uint32_t machine = 1; machine <= 3; ++machine) {
+      Disk(machine).SetSize(kDiskBytes);
+    }
+    FoundWith({.replication = GetParam(), .replicas = 3, .partitions = 4});
+    CreateKeyspace("config", 1);
+    WriteKeys("config", 4, "v");
+    scheduler_.RunFor(5 * kSecond);
+  }
+  void TearDown() override {
+    for (uint32_t machine = 1; machine <= 3; ++machine) {
+      EXPECT_EQ(Disk(machine).counts().writes_without_space, 0) << machine;
+    }
+  }
+
+  SimDisk& Disk(uint32_t machine) { return cluster_.machine(machine).disk(); }
+  client::WriteResult PutLarge(int key) {
+    return Write(kExpiring, KeyOf(key), std::string(kValueBytes, 'v'));
+  }
+  // Returns how many values were stored. They must leave an eighth of the disk.
+  int Fill() {
+    int stored = 0;
+    while (stored * kValueBytes < kDiskBytes * 7 / 8 && PutLarge(stored).ok()) {
+      ++stored;
+    }
+    EXPECT_GT(stored * kValueBytes, kDiskBytes * 6 / 10);
+    const client::WriteResult refused = PutLarge(stored);
+    EXPECT_EQ(refused.outcome, client::Outcome::kNotDone);
+    EXPECT_EQ(DetailOf(refused.status).value_or(kv::v1::ErrorDetail()).field(), "disk")
+        << refused.status;
+    return stored;
+  }
+};
+
+TEST_P(FillingDiskTest, AFullClusterRestartsAndIsReadAndPurged) {
+  const int stored = Fill();
+  EXPECT_THAT(HealthText(), ::testing::HasSubstr("DISK IS FULL"));
+  CrashAll(CrashKind::kPowerLoss);
+  StartAll();
+  ExpectKeys("config", 4, "v");
+  EXPECT_EQ(Read(kExpiring, KeyOf(stored - 1)).value.size(), kValueBytes);
+  kv::v1::DropKeyspaceRequest drop;
+  drop.set_name(kExpiring);
+  ASSERT_TRUE(Send(drop).ok());
+  scheduler_.RunFor(10 * kSecond);
+  EXPECT_GT(Disk(1).FreeBytes(), kDiskBytes * 8 / 10);
+  WriteKeys("config", 4, "w");
+}
+
+TEST_P(FillingDiskTest, DeletesMakeRoom) {
+  const int stored = Fill();
+  for (int key = 0; key < stored; key += 8) {
+    ASSERT_TRUE(Remove(KeyOf(key)).ok()) << key;
+  }
+  scheduler_.RunFor(10 * kSecond);
+  EXPECT_TRUE(PutLarge(stored).ok());
+}
+
+TEST_P(FillingDiskTest, ACompactionThatDoesNotFitLeavesNothingBehind) {
+  const int stored = Fill();
+  for (int key = 0; key < stored; key += 16) {
+    ASSERT_TRUE(Remove(KeyOf(key)).ok()) << key;
+  }
+  Disk(1).LeaveFree(800 << 10);
+  scheduler_.RunFor(3 * kSecond);
+  uint64_t stored_bytes = 0;
+  for (const std::string& path : Disk(1).Paths()) {
+    stored_bytes += path.ends_with(".sst") ? Disk(1).Contents(path)->size() : 0;
+  }
+  EXPECT_EQ(stored_bytes, cluster_.machine(1).runtime().metrics->Sum("quorate_rocksdb_sst_bytes"));
+}
+
+TEST_P(FillingDiskTest, OneSmallDiskStopsNoWriteAndCatchesUpLater) {
+  Disk(2).LeaveFree(7 << 20);
+  scheduler_.RunFor(2 * kSecond);
+  for (int key = 0; key < 300; ++key) {
+    const client::WriteResult put = PutLarge(key);
+    ASSERT_TRUE(put.ok()) << key << ": " << put.status;
+    scheduler_.RunFor(kSecond / 20);
+  }
+  EXPECT_THAT(HealthText(), ::testing::HasSubstr("DISK IS FULL"));
+  Disk(2).LeaveFree(std::nullopt);
+  scheduler_.RunFor(20 * kSecond);
+  cluster_.Crash(1, CrashKind::kProcess);
+  WriteKeys(kExpiring, 16, "v");
+}
+
+INSTANTIATE_TEST_SUITE_P(Both, FillingDiskTest,
+                         ::testing::Values(client::Replication::kRaft,
+                                           client::Replication::kQuorum));
+
+}  // namespace
+
+}  // namespace quorate::sim
