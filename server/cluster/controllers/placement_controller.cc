@@ -168,6 +168,7 @@ NodeObservations PlacementController::Observe(const ClusterView& view) {
 }
 
 // A new leader knows disk usage but no replica sizes yet, and would treat every replica as empty.
+// A node whose store has failed may never report any.
 bool PlacementController::AwaitsSizes(const ClusterView& view,
                                       const NodeObservations& observed) const {
   return clock_->Now() - *led_since_ < kSizesAwaited && !view.state().keyspaces().empty() &&
@@ -175,7 +176,8 @@ bool PlacementController::AwaitsSizes(const ClusterView& view,
              observed.begin(), observed.end(),
              [](const auto& each) {
                const NodeObservation& seen = each.second;
-               return seen.alive && seen.disk.total_bytes > 0 && seen.sizes == nullptr;
+               return seen.alive && !seen.disk.failed && seen.disk.total_bytes > 0 &&
+                      seen.sizes == nullptr;
              });
 }
 

@@ -127,6 +127,16 @@ TEST_F(StewardDisksTest, TheGaugeTellsOfTheVolumeAndOfAFailedStore) {
   EXPECT_EQ(liveness_->DiskOf(NodeId(1)), ReportedDisk()) << "started again, with an older version";
 }
 
+TEST_F(StewardDisksTest, ANewLeaderAwaitsNoSizesFromAFailedStore) {
+  Start(/*self=*/1);
+  liveness_->Heard(NodeId(2), /*epoch=*/5, /*ready=*/true);
+  for (const bool failed : {false, true}) {
+    liveness_->SetDisk(NodeId(2), {.total_bytes = kGibibyte, .failed = failed});
+    placement_controller_->Reconcile();
+    EXPECT_EQ(placement_controller_->LatestReport() != nullptr, failed);
+  }
+}
+
 TEST_F(StewardDisksTest, AtRestFreeBytesThatChangeCauseNoLook) {
   Start(/*self=*/1);
   TellSizes();
