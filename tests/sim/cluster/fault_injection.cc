@@ -25,11 +25,13 @@ Duration DelayOf(const Fault& fault) {
 }
 
 // Whether nodes might then not tell each other what they know.
-bool Disturbs(FaultKind kind) {
+bool Disturbs(const Fault& fault) {
   constexpr std::array kHarmless = {
       FaultKind::kRestart, FaultKind::kResume,   FaultKind::kHeal, FaultKind::kUncut,
       FaultKind::kWall,    FaultKind::kWallRate, FaultKind::kRate, FaultKind::kClientLink};
-  return std::find(kHarmless.begin(), kHarmless.end(), kind) == kHarmless.end();
+  const bool mends_disk = (fault.kind == FaultKind::kSlowSync && fault.delay_ms == 0) ||
+                          (fault.kind == FaultKind::kSqueeze && fault.number == 0);
+  return !mends_disk && std::ranges::count(kHarmless, fault.kind) == 0;
 }
 
 }  // namespace
@@ -38,7 +40,7 @@ absl::Status SimCluster::Inject(const Fault& fault) {
   const uint32_t node = TargetOf(fault);
   const bool is_there = node >= 1 && node <= size();
   bool met = false;
-  if (damage_.undisturbed && Disturbs(fault.kind)) {
+  if (damage_.undisturbed && Disturbs(fault)) {
     return absl::OkStatus();
   }
   switch (fault.kind) {
