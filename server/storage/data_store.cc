@@ -518,7 +518,12 @@ absl::Status DataStore::Flush() {
   rocksdb::FlushOptions options;
   // Otherwise it waits for compactions, which may not fit the disk.
   options.allow_write_stall = options_.space != nullptr && options_.space->IsOverHalfFull();
-  return StatusFromRocks(db_->Flush(options), "flush the data store");
+  const uint64_t sequence = db_->GetLatestSequenceNumber();
+  const rocksdb::Status status = db_->Flush(options);
+  if (status.ok()) {
+    marks_->Flushed(sequence);  // RocksDB may return before it has called the listener
+  }
+  return StatusFromRocks(status, "flush the data store");
 }
 
 uint64_t DataStore::RocksProperty(const std::string& property) const {

@@ -1,9 +1,11 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 #include <rocksdb/db.h>
+#include <rocksdb/listener.h>
 
 #include <filesystem>
 #include <fstream>
+#include <latch>
 
 #include "server/storage/data_store.h"
 #include "server/storage/key_format.h"
@@ -277,6 +279,29 @@ TEST_F(DataStoreSnapshotTest, log_kept_until_effects_flushed) {
   Fill(*from_, kSource, 1, "v", 60);
   ASSERT_TRUE(from_->LoadMeta(kSource).ok());
   EXPECT_EQ(flushed(kSource), 50U);
+}
+
+TEST_F(DataStoreSnapshotTest, a_flush_counts_on_return_even_if_its_listeners_are_late) {
+  struct LateListener : rocksdb::EventListener {
+    void OnFlushCompleted(rocksdb::DB* /*db*/, const rocksdb::FlushJobInfo& /*flush*/) override {
+      is_called.count_down();
+      may_return.wait();
+    }
+    std::latch is_called{1};
+    std::latch may_return{1};
+  };
+  const auto late = std::make_shared<LateListener>();
+  from_.reset();
+  from_options_.adjust = [late](rocksdb::Options& rocks) { rocks.listeners.push_back(late); };
+  from_ = MustOpen(from_options_);
+  Fill(*from_, kSource, 10, "v", 40);
+  rocksdb::FlushOptions options;
+  options.wait = false;
+  ASSERT_TRUE(from_->rocks()->Flush(options).ok());
+  late->is_called.wait();
+  EXPECT_TRUE(from_->Flush().ok());
+  EXPECT_EQ(from_->FlushedIndex(kSource).value(), 40U);
+  late->may_return.count_down();
 }
 
 TEST_F(DataStoreSnapshotTest, what_rocksdb_flushes_by_itself_counts) {
