@@ -21,9 +21,9 @@ namespace quorate {
 // A client is forgotten, and its times move there, once they are well in the past.
 //
 // The first kClientsMax clients have an entry each. Others must be served too: after a node's clock
-// has jumped, all running clients stay ahead, by the same amount. Those that are about equally far
-// ahead share an entry, which lists their hashes. Ids in a wrong unit need no such list, since
-// their time never comes.
+// has jumped, all running clients stay ahead, by the same amount. They share one entry, which lists
+// each one's hash and times in less space. Ids in a wrong unit would stay in that list for ever, so
+// they share their times too (docs/decisions/0035-request-ids-from-the-future.md).
 //
 // This is replicated state: it depends only on the sequence of calls, not on any clock.
 class ClientsAhead {
@@ -47,6 +47,9 @@ class ClientsAhead {
   [[nodiscard]] bool Add(std::string_view client, uint64_t time_us);
   // Notes an evicted id. Returns false if no entry takes it, or its time has come.
   [[nodiscard]] bool Evict(std::string_view client, uint64_t time_us);
+  // Notes an id that a copy carries over, since the merged list may have no room when it is
+  // evicted.
+  void Reserve(std::string_view client, uint64_t time_us);
   [[nodiscard]] bool MayHaveEvicted(std::string_view client, uint64_t time_us) const;
   // Sets the partition's time, and forgets the clients that are no longer ahead. Each entry that
   // calls Add or Evict must call this first.
@@ -55,12 +58,11 @@ class ClientsAhead {
  private:
   using Clients = std::map<std::string, internal::v1::ClientAhead, std::less<>>;
 
-  void NoteChange(const internal::v1::ClientAhead& client);
   internal::v1::ClientAhead& Note(std::string_view name, uint64_t time_us);
   [[nodiscard]] std::string SharedEntryFor(uint64_t time_us) const;
   [[nodiscard]] bool AnyShared(
       absl::FunctionRef<bool(const internal::v1::ClientAhead&)> holds) const;
-  // Returns whether the entry can take the client, if all entries may list `members_max` together.
+  // Returns whether the entry can take the client, if it may list `members_max`.
   [[nodiscard]] bool HasRoom(std::string_view name, std::string_view client, int members_max) const;
   Clients::iterator Forget(Clients::iterator client, EvictedTimes* all);
 

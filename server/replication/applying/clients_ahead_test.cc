@@ -56,6 +56,8 @@ TEST(ClientsAheadTest, NoNumberOfClientsBlocksAnotherAndNoneIsForgotten) {
   for (int i = 0; i < kServed; ++i) {
     ASSERT_TRUE(ahead.MayHaveEvicted(std::to_string(i), kAheadUs + i)) << i;
     ASSERT_FALSE(ahead.MayHaveEvicted("on time", kAheadUs + i)) << i;
+    ASSERT_FALSE(ahead.MayHaveEvicted(std::to_string(i), kAheadUs + i - 1)) << "another's time";
+    ASSERT_FALSE(ahead.MayHaveEvicted(std::to_string(i), kAheadUs + i + 1)) << "another's time";
   }
   EXPECT_TRUE(ahead.Add("1000", kAheadUs)) << "it has its place";
   EXPECT_FALSE(ahead.Add("new", 2 * kAheadUs));
@@ -63,6 +65,58 @@ TEST(ClientsAheadTest, NoNumberOfClientsBlocksAnotherAndNoneIsForgotten) {
   ahead.Retire(3 * kAheadUs + EvictedTimes::kJoinsWithinUs, &all);
   EXPECT_TRUE(all.Contains(kAheadUs + kServed - 1));
   EXPECT_TRUE(ahead.Add("new", 100 * kAheadUs));
+}
+
+TEST(ClientsAheadTest, ACopyOfSeveralPartitionsKeepsEachClientsTimesFromAll) {
+  ClientsAhead copy;
+  for (const uint64_t later_us : {5000, 0, 9000}) {
+    ClientsAhead source;
+    ASSERT_EQ(SendFromMany(600, kAheadUs + later_us, &source), 600);
+    ClientsAhead::Stored stored;
+    source.Store(&stored);
+    copy.Merge(stored);
+  }
+  for (int i = 0; i < 600; ++i) {
+    ASSERT_TRUE(copy.MayHaveEvicted(std::to_string(i), kAheadUs + i)) << i;
+    ASSERT_TRUE(copy.MayHaveEvicted(std::to_string(i), kAheadUs + 9000 + i)) << i;
+    ASSERT_FALSE(copy.MayHaveEvicted(std::to_string(i), kAheadUs + 9001 + i)) << i;
+  }
+}
+
+TEST(ClientsAheadTest, AClientThatStaysAheadKeepsNoOtherInTheList) {
+  constexpr uint64_t kLaterUs = 100 * kAheadUs;
+  ClientsAhead ahead;
+  SendFromMany(ClientsAhead::kClientsMax, kLaterUs, &ahead);
+  SendFromMany(ClientsAhead::kClientsMax + ClientsAhead::kMembersMax, kAheadUs, &ahead);
+  ASSERT_TRUE(ahead.Add("1000", kLaterUs) && ahead.Evict("1000", kLaterUs));
+  ASSERT_FALSE(ahead.Add("new", kLaterUs));
+  ASSERT_TRUE(ahead.TakeChanged());
+  EvictedTimes all;
+  ahead.Retire(2 * kAheadUs + EvictedTimes::kJoinsWithinUs, &all);
+  EXPECT_TRUE(ahead.TakeChanged());
+  EXPECT_TRUE(ahead.Add("new", kLaterUs));
+  EXPECT_TRUE(all.Contains(kAheadUs + 2000));
+  EXPECT_FALSE(all.Contains(kLaterUs));
+  EXPECT_TRUE(ahead.MayHaveEvicted("1000", kLaterUs));
+}
+
+TEST(ClientsAheadTest, ACarriedIdHasItsPlaceHoweverManyListsACopyMerges) {
+  ClientsAhead source;
+  SendFromMany(ClientsAhead::kClientsMax, kAheadUs, &source);
+  ASSERT_TRUE(source.Add("carried", kAheadUs));
+  source.Reserve("carried", kAheadUs);
+  ClientsAhead::Stored stored;
+  source.Store(&stored);
+  internal::v1::ClientAhead& list = *stored.rbegin();
+  for (uint32_t hash = 0; hash < 60'000; ++hash) {
+    list.add_members(hash);
+    list.add_members_first_us(kAheadUs);
+    list.add_members_last_us(kAheadUs);
+  }
+  ClientsAhead copy;
+  copy.Merge(stored);
+  EXPECT_TRUE(copy.Evict("carried", kAheadUs));
+  EXPECT_FALSE(copy.Evict("never marked", kAheadUs));
 }
 
 TEST(ClientsAheadTest, ClientsWithAWrongUnitDisturbNobodyAndAreNeverRefused) {
@@ -75,7 +129,7 @@ TEST(ClientsAheadTest, ClientsWithAWrongUnitDisturbNobodyAndAreNeverRefused) {
   EXPECT_TRUE(ahead.MayHaveEvicted("511", kNanoseconds + 511));
   ClientsAhead::Stored stored;
   ahead.Store(&stored);
-  EXPECT_EQ(stored.size(), ClientsAhead::kClientsMax + 3);
+  EXPECT_EQ(stored.size(), ClientsAhead::kClientsMax + 2);
 }
 
 }  // namespace

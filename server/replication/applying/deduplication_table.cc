@@ -129,6 +129,9 @@ internal::v1::CarriedRequests DeduplicationTable::Newest(size_t bytes_max, uint6
   EvictedTimes forgotten = evicted_;
   ClientsAhead ahead = ahead_;
   ahead.Retire(now_us, &forgotten);
+  for (auto kept = rows_.rbegin(); kept != row; ++kept) {
+    ahead.Reserve(kept->key.client_id(), kept->cluster_time_us);
+  }
   for (; row != rows_.rend(); ++row) {
     if (!ahead.Evict(row->key.client_id(), row->cluster_time_us)) {
       forgotten.Add(row->cluster_time_us);
