@@ -109,7 +109,7 @@ std::vector<std::string> EndsOfPieces(rocksdb::DB* db, const std::string& begin,
   std::vector<std::string> ends;
   uint64_t bytes = 0;
   for (const rocksdb::LiveFileMetaData& file : files) {
-    bytes += begin < file.largestkey && file.largestkey < end ? file.size : 0;
+    bytes += begin < file.largestkey && (end.empty() || file.largestkey < end) ? file.size : 0;
     if (bytes >= piece_bytes) {
       ends.push_back(file.largestkey);
       bytes = 0;
@@ -133,13 +133,10 @@ class DiskSpace::Watchdog final : public rocksdb::EventListener {
   explicit Watchdog(DiskSpace* space) : space_(space) {}
 
   void OnTableFileCreated(const rocksdb::TableFileCreationInfo& /*file*/) override {
-    const int64_t bytes_min = space_->watchdog_bytes_;
-    if (bytes_min == 0) {
+    if (space_->watchdog_bytes_ == 0) {
       return;
     }
-    const auto free =
-        static_cast<int64_t>(SpaceOfVolume(space_->env_, space_->options_.folder).free_bytes);
-    if (free - space_->memtable_bytes_ < bytes_min) {
+    if (space_->IsOutOfRoom()) {
       space_->cancels_compaction_ = true;
     }
     space_->Refresh();
@@ -384,6 +381,12 @@ absl::Status DiskSpace::CheckSnapshotFits(ReplicaId replica, uint64_t written, u
       space.free_bytes >> 20, (needed >> 20) + 1));
 }
 
+bool DiskSpace::IsOutOfRoom() const {
+  const VolumeSpace space = SpaceOfVolume(env_, options_.folder);
+  return space.total_bytes != 0 &&
+         std::cmp_less(space.free_bytes, memtable_bytes_ + watchdog_bytes_);
+}
+
 absl::Status DiskSpace::Compact(Store store, const std::string& begin, const std::string& end) {
   Tracked& tracked = stores_[static_cast<size_t>(store)];
   const MutexLock lock(&compact_mutex_);
@@ -395,11 +398,11 @@ absl::Status DiskSpace::Compact(Store store, const std::string& begin, const std
     // Else a file may be moved down whole, with its tombstones.
     options.bottommost_level_compaction = rocksdb::BottommostLevelCompaction::kForceOptimized;
     options.canceled = &cancels_compaction_;
-    cancels_compaction_ = false;
+    cancels_compaction_ = IsOutOfRoom();
     rocksdb::Status status = stopped_
                                  ? rocksdb::Status::ShutdownInProgress()
-                                 : tracked.db->CompactRange(options, end.empty() ? nullptr : &from,
-                                                            end.empty() ? nullptr : &to);
+                                 : tracked.db->CompactRange(options, from.empty() ? nullptr : &from,
+                                                            to.empty() ? nullptr : &to);
     if (status.IsManualCompactionPaused()) {
       DeleteStrayFiles(tracked.db);
     }
@@ -424,6 +427,9 @@ absl::Status DiskSpace::Compact(Store store, const std::string& begin, const std
   }
   watchdog_bytes_ = 0;
   Refresh();
+  if (!stopped_ && (status.IsCompactionTooLarge() || status.IsManualCompactionPaused())) {
+    return absl::ResourceExhaustedError("the disk has no room for the compaction's output");
+  }
   return StatusFromRocks(status, "compact");
 }
 

@@ -86,6 +86,8 @@ class DiskSpace {
   [[nodiscard]] uint64_t CompactionBytesMax(const Tracked& store) const;
   void LimitCompactions();
   void Force(Tracked* store, bool forced);
+  // Returns whether Compact has used all the room that it may.
+  [[nodiscard]] bool IsOutOfRoom() const;
   // These run on the background loop.
   void Resize();
   void MakeBallast();

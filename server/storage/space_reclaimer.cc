@@ -223,6 +223,11 @@ bool SpaceReclaimer::Compact(rocksdb::DB* db, const Span& span) {
       db == parts_.log->rocks() ? DiskSpace::Store::kLog : DiskSpace::Store::kData, span.begin,
       span.end);
   is_urgent_ = is_urgent_ && status.ok();
+  if (absl::IsResourceExhausted(status)) {
+    LogInfo("space_reclaimer/lacks_room",
+            {{"gain_bytes", span.gain}, {"needs_free_bytes", span.bytes}});
+    return false;
+  }
   LogInfo("space_reclaimer/compacted", {{"store", db == parts_.log->rocks() ? "log" : "data"},
                                         {"bytes_before", before},
                                         {"bytes_after", HeldBytesOf(db)},
