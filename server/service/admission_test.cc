@@ -276,6 +276,7 @@ TEST(KeyspaceAdmissionTest, LargeAnswersGetNoOtherKeyspaceRefused) {
   Admission admission{AdmissionLimits()};
   std::list<AdmissionTicket> open;
   while (open.emplace_back(&admission, RequestKind::kRead).Enter(100, "large").ok()) {
+    ASSERT_LT(open.size(), 1000);
     open.back().Answered(4 << 20);
   }
   for (int i = 0; i < 100; ++i) {

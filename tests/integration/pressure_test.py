@@ -55,6 +55,7 @@ class PressureTest(ClusterTest):
     def test_the_ballast_lets_a_node_start_on_a_disk_that_another_program_has_filled(self):
         nodes = self.start_on_small_disks(1)
         node = nodes.nodes[0]
+        wait_until(lambda: os.path.exists(os.path.join(node.data_dir, "ballast")), PATIENCE_S, "it has a ballast")
         node.stop()
         with open(os.path.join(node.data_dir, "foreign"), "wb") as file:
             os.posix_fallocate(file.fileno(), 0, shutil.disk_usage(node.data_dir).free)

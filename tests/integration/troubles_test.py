@@ -191,7 +191,8 @@ class MachineTest(ClusterTest):
             room = os.statvfs(disk)
             size = (room.f_blocks - room.f_bfree) * room.f_frsize + more
             # mount would repeat the old options, whose user id does not exist in a user namespace.
-            subprocess.run(["mount", "--options-mode", "ignore", "-o", f"remount,size={size}", disk], check=True)
+            subprocess.run(["mount", "--options-mode", "ignore", "-o", f"remount,size={size}", disk],
+                           check=more > 0)  # it refuses a size that the node has just outgrown
 
         def is_stopped():
             resize(0)  # again, since the node frees space by itself
