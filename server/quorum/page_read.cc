@@ -183,7 +183,7 @@ void PageRead::Ask() {
     }
     partition = partition_;
     round = ++round_;
-    row = TargetsOf(partition, unfit_);
+    row = TargetsOf(partition, damaged_);
     answers_ = row;
   }
   if (partition.gone || (query_.given_up && query_.given_up->load())) {
@@ -235,11 +235,11 @@ void PageRead::OnPage(uint64_t round, size_t owner, absl::StatusOr<PageAnswer> p
     } else {
       const NodeId node = answers_[owner].owner.node;
       if (absl::IsDataLoss(page.status())) {
-        unfit_.insert(node);
+        damaged_.insert(node);
       }
       answers_[owner].silent = true;
       answers_[owner].may_answer_later =
-          context_->owners->SeemsAlive(node) && !unfit_.contains(node);
+          context_->owners->SeemsAlive(node) && !damaged_.contains(node);
     }
     if (AreEnough(answers_, partition_.read_quorum)) {
       ++round_;  // later answers are too late

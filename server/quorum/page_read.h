@@ -69,7 +69,7 @@ class PageRead : public std::enable_shared_from_this<PageRead> {
   uint64_t round_ ABSL_GUARDED_BY(mutex_) = 0;  // answers to earlier rounds are dropped
   std::vector<Answered> answers_ ABSL_GUARDED_BY(mutex_);
   // Owners that have said that they are damaged.
-  std::set<NodeId> unfit_ ABSL_GUARDED_BY(mutex_);
+  std::set<NodeId> damaged_ ABSL_GUARDED_BY(mutex_);
   TimerId timer_ ABSL_GUARDED_BY(mutex_) = 0;  // for the deadline; cancelled by Finish
   std::optional<Callback<PageAnswer>> done_ ABSL_GUARDED_BY(mutex_);
 };

@@ -1,7 +1,9 @@
 #include "server/runtime/peer_stream_grpc.h"
 
+#include <google/protobuf/io/coded_stream.h>
 #include <grpcpp/support/channel_arguments.h>
 
+#include <array>
 #include <chrono>
 #include <utility>
 
@@ -68,11 +70,9 @@ grpc::ByteBuffer EncodeFrame(std::vector<std::string> envelopes) {
   std::string copied;
   for (std::string& envelope : envelopes) {
     copied += kTag;
-    size_t length = envelope.size();
-    for (; length >= 0x80; length >>= 7) {
-      copied += static_cast<char>(length | 0x80);
-    }
-    copied += static_cast<char>(length);
+    std::array<uint8_t, 10> length{};
+    copied.append(length.data(), google::protobuf::io::CodedOutputStream::WriteVarint64ToArray(
+                                     envelope.size(), length.data()));
     if (envelope.size() <= kCopiedBytesMax) {
       copied += envelope;
       continue;

@@ -32,7 +32,7 @@ Refusal NoSpaceOn(NodeId node, bool is_lasting) {
   const absl::Status error = NoSpaceError(node, is_lasting);
   return {.reason = ReasonOf(error),
           .message = std::string(error.message()),
-          .retry_delay_ms = is_lasting ? 0 : kFreeingSpaceDelayMs,
+          .retry_delay_ms = DetailOf(error).value_or(kv::v1::ErrorDetail()).retry_delay_ms(),
           .field = kDiskQuota};
 }
 

@@ -125,7 +125,7 @@ void LeadershipControl::YieldIfDamaged(const ReplicaSpec& spec, raft::RaftNode* 
 ReplicaId LeadershipControl::LeastImpaired(const ReplicaSpec& spec,
                                            const raft::RaftNode& node) const {
   ReplicaId best;
-  if (impaired_ == nullptr || impaired_->empty()) {
+  if (impaired_->empty()) {
     return best;
   }
   const raft::RaftStatus status = node.Status();
@@ -162,7 +162,7 @@ void LeadershipControl::YieldIfImpaired(const ReplicaSpec& spec, raft::RaftNode*
     next_yield_ = std::max(next_yield_, now + (pause / 2));
     return;
   }
-  if (now < next_yield_ || impaired_ == nullptr || impaired_->empty() ||
+  if (now < next_yield_ || impaired_->empty() ||
       !HasBetterLeader(spec, node->configuration(), *impaired_)) {
     return;
   }
@@ -178,8 +178,7 @@ void LeadershipControl::ReturnToPreferred(const ReplicaSpec& spec, raft::RaftNod
                                           MonotonicTime now, absl::FunctionRef<void()> before) {
   const ReplicaId wanted = spec.members.empty() ? ReplicaId() : spec.members.front().first;
   if (!Leads(*node) || wanted == spec.self || handing_over_ != nullptr || spec.moving ||
-      (impaired_ != nullptr &&
-       RankOf(wanted, spec, *impaired_) > RankOf(spec.self, spec, *impaired_))) {
+      RankOf(wanted, spec, *impaired_) > RankOf(spec.self, spec, *impaired_)) {
     preferred_.Restart();
     return;
   }

@@ -28,9 +28,8 @@ namespace quorate {
 // The Group owns it, uses it on its thread, and passes in its RaftNode and spec.
 class LeadershipControl {
  public:
-  // `impaired` is the worker's, or null if no node ever is.
-  LeadershipControl(HostContext* context, DeadlineQueue* deadlines,
-                    const ImpairedNodes* impaired = nullptr)
+  // `impaired` is the worker's.
+  LeadershipControl(HostContext* context, DeadlineQueue* deadlines, const ImpairedNodes* impaired)
       : context_(context),
         deadlines_(deadlines),
         impaired_(impaired),

@@ -18,7 +18,8 @@ class OfficeTest : public GroupPartTest {
   }
 
   DeadlineQueue deadlines_;
-  LeadershipControl leadership_{&context_, &deadlines_};
+  ImpairedNodes impaired_;
+  LeadershipControl leadership_{&context_, &deadlines_, &impaired_};
   std::optional<absl::Status> answer_;
 };
 
