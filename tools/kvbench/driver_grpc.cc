@@ -232,10 +232,7 @@ void RequestLoop::OnEvent(Slot* slot) {
 void RequestLoop::Work(std::function<void(TimePoint)> on_answer) {
   on_answer_ = std::move(on_answer);
   StartDue(Clock::now());
-  void* tag = nullptr;
-  bool ok = false;
-  while ((!ended_ || idle_.size() < slots_.size()) && queue_.Next(&tag, &ok)) {
-    static_cast<GrpcEvent*>(tag)->Happened(ok);
+  while ((!ended_ || idle_.size() < slots_.size()) && client::HandleNextEvents(&queue_)) {
   }
 }
 

@@ -175,7 +175,7 @@ void GrpcPipeline::OnRead(bool ok) {
     done(std::move(answer));
   }
   // Also where no handler sends anything: a stream that is closing waits for our last word.
-  Burst::AtEnd([this] { WriteGathered(); });
+  Burst::AtEnd([self = shared_from_this()] { self->WriteGathered(); });
 }
 
 void GrpcPipeline::FinishIfDone() {

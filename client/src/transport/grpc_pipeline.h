@@ -64,6 +64,7 @@ class GrpcPipeline final : public std::enable_shared_from_this<GrpcPipeline> {
   struct Event final : GrpcEvent {
     Event(GrpcPipeline* owner, Handler handler) : pipeline(owner), on(handler) {}
     void Happened(bool ok) override { pipeline->OnEvent(on, ok); }
+    [[nodiscard]] bool IsOfPipeline() const override { return true; }
     GrpcPipeline* const pipeline;
     const Handler on;
   };

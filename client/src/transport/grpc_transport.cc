@@ -208,10 +208,7 @@ void Impl::Reconnect(const std::string& address) {
 }
 
 void Impl::Poll() {
-  void* tag = nullptr;
-  bool ok = false;
-  while (queue_.Next(&tag, &ok)) {
-    static_cast<GrpcEvent*>(tag)->Happened(ok);
+  while (HandleNextEvents(&queue_)) {
   }
   MutexLock lock(&mutex_);
   poll_ended_ = true;
