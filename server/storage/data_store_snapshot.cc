@@ -88,11 +88,15 @@ absl::StatusOr<std::unique_ptr<StagedSnapshot>> DataStore::StageSnapshot(Replica
   if (!made.ok()) {
     return StatusFromRocks(made, "make " + folder);
   }
+  rocksdb::Options rocks = DataRocksOptions(options_, cache_);
+  // Files that overlap old records may all land in level 0, and many there stop all writes.
+  const auto meta = LoadMeta(replica);
+  const bool is_empty = meta.ok() && !meta->has_value();
+  rocks.target_file_size_base = is_empty ? db_->GetOptions().target_file_size_base : UINT64_MAX;
   // Each file has a name of its own: an earlier one of the replica may still wait to be removed, or
   // installed.
   auto staged = std::make_unique<StagedSnapshot>(
-      DataRocksOptions(options_, cache_),
-      fmt::format("{}/{}-{}.sst", folder, replica.value(), ++staged_), replica, options_.space);
+      rocks, fmt::format("{}/{}-{}", folder, replica.value(), ++staged_), replica, options_.space);
   if (absl::Status status = staged->Begin(); !status.ok()) {
     return status;
   }
@@ -111,14 +115,15 @@ uint64_t DataStore::ApproximateBytes(ReplicaId replica) const {
   if (staged_ == 0 || !EnvOf(options_)->GetChildren(folder, &names).ok()) {
     return bytes;
   }
+  uint64_t all_staged = 0;
   for (const std::string& name : names) {
     uint64_t staged = 0;
     if (name.starts_with(fmt::format("{}-", replica.value())) &&
         EnvOf(options_)->GetFileSize(fmt::format("{}/{}", folder, name), &staged).ok()) {
-      bytes = std::max(bytes, staged);  // it will take the place of what is there
+      all_staged += staged;
     }
   }
-  return bytes;
+  return std::max(bytes, all_staged);  // it will take the place of what is there
 }
 
 absl::Status DataStore::InstallSnapshot(StagedSnapshot& snapshot) {
@@ -130,14 +135,14 @@ absl::Status DataStore::InstallSnapshot(StagedSnapshot& snapshot) {
   options.verify_checksums_before_ingest = true;
   const uint64_t replaced = ApproximateBytesOf(db_.get(), ReplicaBegin(snapshot.replica()),
                                                ReplicaEnd(snapshot.replica()));
-  const rocksdb::Status status = db_->IngestExternalFile({snapshot.path()}, options);
+  const rocksdb::Status status = db_->IngestExternalFile(snapshot.paths(), options);
   if (!status.ok()) {
     return StatusFromRocks(status, "install a snapshot");
   }
   if (replaced >= kReplacedBytesMin) {
     NoteRemovals(snapshot.replica(), kAllRemoved);
   }
-  // RocksDB flushed what was in memory of the replica: it would lie above the file.
+  // RocksDB flushed what was in memory of the replica: it would lie above the files.
   marks_->Durable(snapshot.replica(), snapshot.meta().applied_index());
   return absl::OkStatus();
 }

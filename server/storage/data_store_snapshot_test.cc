@@ -255,6 +255,30 @@ TEST_F(DataStoreSnapshotTest, leftovers_are_removed_at_the_next_start) {
   EXPECT_EQ(StagedFiles(), 0U);
 }
 
+TEST_F(DataStoreSnapshotTest, old_records_between_the_files_of_a_snapshot_are_deleted_too) {
+  to_.reset();
+  to_options_.adjust = [](rocksdb::Options& rocks) { rocks.target_file_size_base = 4 << 10; };
+  to_ = MustOpen(to_options_);
+  Fill(*from_, kSource, 1000, std::string(2000, 'v'), 40);
+  for (const char* suffix : {" flushed", " in memory"}) {
+    ASSERT_TRUE(to_->Flush().ok());
+    ApplyBatch old;
+    for (int i = 999; i <= 2000; ++i) {
+      old.PutValue(kTarget, "key" + std::to_string(i) + suffix,
+                   {.version = Version::Make(1, 1), .value = "old"});
+    }
+    ASSERT_TRUE(to_->Apply(old).ok());
+  }
+  const auto staged = Stage(ReadAll(*from_, kSource));
+  EXPECT_GT(StagedFiles(), 5U);
+  ASSERT_TRUE(to_->InstallSnapshot(*staged).ok());
+  const auto expected = *from_->Checksum(from_->Snapshot(), kSource);
+  EXPECT_EQ(*to_->Checksum(to_->Snapshot(), kTarget), expected);
+  ASSERT_TRUE(to_->rocks()->CompactRange({}, nullptr, nullptr).ok());
+  EXPECT_EQ(*to_->Checksum(to_->Snapshot(), kTarget), expected);
+  EXPECT_EQ(Stage(ReadAll(*from_, kSource))->paths().size(), 1U) << "many would flood level 0";
+}
+
 TEST_F(DataStoreSnapshotTest, log_kept_until_effects_flushed) {
   const auto flushed = [&](ReplicaId replica) { return from_->FlushedIndex(replica).value(); };
   Fill(*from_, kSource, 10, "v", 40);

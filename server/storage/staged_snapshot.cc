@@ -18,30 +18,39 @@ absl::Status InvalidSnapshot(std::string_view why) {
 
 }  // namespace
 
-StagedSnapshot::StagedSnapshot(const rocksdb::Options& options, std::string path, ReplicaId replica,
-                               DiskSpace* space)
+StagedSnapshot::StagedSnapshot(const rocksdb::Options& options, std::string prefix,
+                               ReplicaId replica, DiskSpace* space)
     : options_(options),
-      path_(std::move(path)),
+      prefix_(std::move(prefix)),
       replica_(replica),
       space_(space),
-      writer_(rocksdb::EnvOptions(options), options) {}
+      writer_(rocksdb::EnvOptions(options), options),
+      range_begin_(ReplicaBegin(replica)) {}
 
-StagedSnapshot::~StagedSnapshot() { (void)options_.env->DeleteFile(path_); }
+StagedSnapshot::~StagedSnapshot() {
+  for (const std::string& path : paths_) {
+    (void)options_.env->DeleteFile(path);
+  }
+}
 
 absl::Status StagedSnapshot::Begin() {
-  rocksdb::Status status = writer_.Open(path_);
-  if (status.ok()) {
-    // This deletes the replica's old records but not those in this file: they share its sequence
-    // number, and a deletion covers only lower ones.
-    status = writer_.DeleteRange(ReplicaBegin(replica_), ReplicaEnd(replica_));
-  }
-  return StatusFromRocks(status, "begin a snapshot's file");
+  paths_.push_back(fmt::format("{}-{}.sst", prefix_, paths_.size()));
+  return StatusFromRocks(writer_.Open(paths_.back()), "begin a snapshot's file");
+}
+
+absl::Status StagedSnapshot::FinishFile(std::string_view range_end) {
+  // This deletes the replica's old records but not those in this file: they share its sequence
+  // number, and a deletion covers only lower ones.
+  const rocksdb::Status status = writer_.DeleteRange(range_begin_, ToSlice(range_end));
+  range_begin_ = range_end;
+  finished_bytes_ += writer_.FileSize();
+  return StatusFromRocks(status.ok() ? writer_.Finish() : status, "finish a snapshot's file");
 }
 
 absl::Status StagedSnapshot::Add(std::string_view content) {
   if (space_ != nullptr) {
-    if (absl::Status fits = space_->CheckSnapshotFits(replica_, writer_.FileSize(),
-                                                      pending_.size() + content.size());
+    if (absl::Status fits = space_->CheckSnapshotFits(
+            replica_, finished_bytes_ + writer_.FileSize(), pending_.size() + content.size());
         !fits.ok()) {
       return fits;
     }
@@ -102,6 +111,12 @@ absl::Status StagedSnapshot::Write(std::string_view key, std::string_view value)
     return InvalidSnapshot("its records are out of order");
   }
   last_key_ = key;
+  if (writer_.FileSize() >= options_.target_file_size_base) {
+    absl::Status status = FinishFile(key);
+    if (status = status.ok() ? Begin() : status; !status.ok()) {
+      return status;
+    }
+  }
   return StatusFromRocks(writer_.Put(ToSlice(key), ToSlice(value)), "write a snapshot's file");
 }
 
@@ -115,7 +130,7 @@ absl::Status StagedSnapshot::Finish(uint64_t stream_checksum) {
   if (!has_meta_) {
     return InvalidSnapshot("the replica's own record is missing");
   }
-  return StatusFromRocks(writer_.Finish(), "finish a snapshot's file");
+  return FinishFile(ReplicaEnd(replica_));
 }
 
 }  // namespace quorate

@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "internal/v1/command.pb.h"
@@ -16,16 +17,18 @@
 
 namespace quorate {
 
-// Writes an incoming snapshot to an SST file, which DataStore::InstallSnapshot ingests atomically.
-// The file has a range deletion of the replica's old records, followed by the new ones. It sets
-// ReplicaMeta.installed, because the replica's log may predate the snapshot. A file that is not
-// installed is removed by the destructor, or at the next start.
+// Writes an incoming snapshot to SST files, which DataStore::InstallSnapshot ingests atomically.
+// Each ends at the target file size, so that compacting one needs little free space. Each has a
+// range deletion of the old records in its part of the replica. It sets ReplicaMeta.installed,
+// because the replica's log may predate the snapshot. Files that are not installed are removed by
+// the destructor, or at the next start.
 //
 // Created by DataStore::StageSnapshot, it must not outlive the store's env. It is not thread-safe,
 // and blocks on the disk.
 class StagedSnapshot {
  public:
-  StagedSnapshot(const rocksdb::Options& options, std::string path, ReplicaId replica,
+  // The files' paths begin with `prefix`.
+  StagedSnapshot(const rocksdb::Options& options, std::string prefix, ReplicaId replica,
                  DiskSpace* space);
   ~StagedSnapshot();
   StagedSnapshot(const StagedSnapshot&) = delete;
@@ -40,20 +43,24 @@ class StagedSnapshot {
   [[nodiscard]] ReplicaId replica() const { return replica_; }
   // Returns the snapshot's metadata, with its index and term. It is valid after Finish.
   [[nodiscard]] const internal::v1::ReplicaMeta& meta() const { return meta_; }
-  [[nodiscard]] const std::string& path() const { return path_; }
+  [[nodiscard]] const std::vector<std::string>& paths() const { return paths_; }
 
  private:
   absl::Status AddRecord(uint64_t kind, std::string_view suffix, std::string_view content);
   absl::Status Write(std::string_view key, std::string_view value);
+  absl::Status FinishFile(std::string_view range_end);
 
   // The longest record: a value of 16 MiB, or the answers to an atomic batch, with room to grow.
   static constexpr size_t kRecordBytesMax = size_t{64} << 20;
 
   const rocksdb::Options options_;
-  const std::string path_;
+  const std::string prefix_;
   const ReplicaId replica_;
   DiskSpace* const space_;  // may be null
   rocksdb::SstFileWriter writer_;
+  std::vector<std::string> paths_;  // the last one is being written
+  std::string range_begin_;         // of that file
+  uint64_t finished_bytes_ = 0;     // of the others
   StreamChecksum checksum_;
   std::string pending_;  // the start of a record whose end has not arrived
   std::string last_key_;
