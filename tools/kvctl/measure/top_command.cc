@@ -39,6 +39,18 @@ std::string KeyOfRow(const Context& context, const Json& row) {
   return BytesCell(context, key) + (row["truncated"] ? "…" : "");
 }
 
+std::vector<std::string> RefusalsIn(const Json& load) {
+  std::vector<std::string> lines;
+  for (const Json& row : load["keyspaces"]) {
+    if (row["shed_per_second"] > 0) {
+      lines.push_back(fmt::format(
+          "{} sends more than the nodes can serve: {} requests a second are refused (kvctl health)",
+          row["keyspace"].get<std::string>(), PerSecond(row["shed_per_second"])));
+    }
+  }
+  return lines;
+}
+
 std::string TopText(const Context& context, const Json& load, size_t limit) {
   Table keyspaces(
       {"keyspace", "reads/s", "writes/s", "share", "failed/s", "read p99", "write p99"});
@@ -58,12 +70,8 @@ std::string TopText(const Context& context, const Json& load, size_t limit) {
   }
   std::string text =
       load["keyspaces"].empty() ? "no requests in the last seconds\n" : keyspaces.Aligned();
-  for (const Json& row : load["keyspaces"]) {
-    if (row["shed_per_second"] > 0) {
-      text += Wrapped(fmt::format(
-          "{} sends more than the nodes can serve: {} requests a second are refused (kvctl health)",
-          row["keyspace"].get<std::string>(), PerSecond(row["shed_per_second"])));
-    }
+  for (const std::string& line : RefusalsIn(load)) {
+    text += Wrapped(line);
   }
   for (const std::string list : {"partitions", "keys"}) {
     Table table(
@@ -119,6 +127,9 @@ int ShowTop(Context& context, client::Client* client, const TopFlags& flags, Liv
     context.WriteLine(load);
   } else {
     context.Print(TopTable(context, load), load);
+    for (const std::string& line : context.json() ? std::vector<std::string>() : RefusalsIn(load)) {
+      context.Remark(line);
+    }
   }
   if (!result.silent.empty()) {
     context.Remark(
