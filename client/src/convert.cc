@@ -190,6 +190,7 @@ NodeStatus NodeStatusOf(const kv::v1::GetNodeStatusResponse& status) {
   out.failures_total = status.has_failures_total() ? status.failures_total() : out.errors_total;
   out.disk_full = status.disk_full();
   out.disk_exhausted = status.disk_exhausted();
+  out.change_bytes = status.change_bytes();
   out.slow_reason = status.slow_reason();
   out.overloaded_queue = status.overloaded_queue();
   out.store_failed = status.has_store_failed()

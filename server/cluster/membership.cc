@@ -18,7 +18,9 @@ DiskGauge::Disk DiskOf(const DataStore* data, const std::string& folder) {
     return {};
   }
   return {.folder = folder,
-          .bytes_of = [data](ReplicaId replica) { return data->ApproximateBytes(replica); }};
+          .bytes_of = [data](ReplicaId replica) { return data->ApproximateBytes(replica); },
+          .change_bytes_of =
+              [data](ReplicaId replica) { return data->ApproximateChangeBytes(replica); }};
 }
 
 }  // namespace

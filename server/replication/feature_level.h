@@ -51,6 +51,10 @@ inline constexpr uint32_t kSamplingFrom = 21;
 inline constexpr uint32_t kClientsAheadFrom = 22;
 // From this level, a node can be drained of its leaders alone.
 inline constexpr uint32_t kLeaderDrainFrom = 22;
+// From this level, the cluster state has the expected size of each restore.
+inline constexpr uint32_t kRestoreSizesFrom = 22;
+// From this level, a rebuild can delete the old data first.
+inline constexpr uint32_t kDiscardsFrom = 22;
 
 // Returns the lowest level that can apply the command.
 [[nodiscard]] uint32_t FeatureLevelOf(const internal::v1::Command& command);

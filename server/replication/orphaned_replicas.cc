@@ -10,7 +10,9 @@ void ReferencedReplicas::Add(const ReplicaSpec& spec) {
   named_.insert(spec.self);
   named_.insert(spec.recovered_from);
   for (const auto& [member, node] : spec.members) {
-    named_.insert(member);
+    if (member != spec.discarded) {
+      named_.insert(member);
+    }
   }
 }
 

@@ -27,6 +27,8 @@ struct ReplicaSpec {
   // If not zero, this replica takes over the log and data of that earlier local replica, unless it
   // already has, and becomes the group's only voter (applying/take_over.h).
   ReplicaId recovered_from{};
+  // If not zero, a member that is being rebuilt, and whose data must make room for that.
+  ReplicaId discarded{};
   // The voters that the leader moves the group to by joint consensus, sorted.
   std::vector<ReplicaId> target_voters;
   // The voters must change, or have changed but the cluster state has not recorded it yet.

@@ -227,12 +227,15 @@ class DataStore {
   // Durably removes a replica's records. It is idempotent, and flushes, so use the background loop.
   // Without `flushes`, a crash before the next flush brings the records back.
   absl::Status DestroyReplica(ReplicaId replica, bool flushes = true);
+  // Compacts a destroyed replica's range now, if a copy would otherwise lack room. If that fails,
+  // the SpaceReclaimer tries again. Blocks on the disk.
+  void FreeSpaceOf(ReplicaId destroyed) const;
 
   // ---- Snapshots for other replicas (replica_snapshot.h, staged_snapshot.h).
 
   // Returns kNotFound if the replica has never applied anything.
   absl::StatusOr<std::unique_ptr<SnapshotReader>> ReadReplica(ReplicaId replica) const;
-  // Creates the file for an incoming snapshot, ready for its first chunk. Blocks on the disk.
+  // Creates the first file for an incoming snapshot, ready for its first chunk. Blocks on the disk.
   absl::StatusOr<std::unique_ptr<StagedSnapshot>> StageSnapshot(ReplicaId replica);
   // Atomically and durably replaces the replica's records with a finished snapshot. Call it on the
   // apply loop. As with Apply, nothing more may be applied after an error.
@@ -248,6 +251,7 @@ class DataStore {
   // Returns the replica's size in SST files, accurate to a block, or that of an incoming snapshot
   // if larger. It may read the disk, so call it on the background loop.
   [[nodiscard]] uint64_t ApproximateBytes(ReplicaId replica) const;
+  [[nodiscard]] uint64_t ApproximateChangeBytes(ReplicaId replica) const;  // of its kept changes
   // Reads as much as `bounds` allows, so do not call it on a loop that serves requests.
   [[nodiscard]] absl::StatusOr<ReplicaSample> Sample(ReplicaId replica,
                                                      const SampleBounds& bounds) const;

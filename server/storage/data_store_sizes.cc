@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "server/storage/data_store.h"
+#include "server/storage/disk_space.h"
 #include "server/storage/envelope.h"
 #include "server/storage/key_format.h"
 #include "server/storage/rocks.h"
@@ -74,6 +75,18 @@ absl::StatusOr<ReplicaSample> DataStore::Sample(ReplicaId replica,
   // A queue, or keys by time that expire: what is left is at the other end.
   auto last = SampleOfRange(db_.get(), begin, end, bounds, /*backwards=*/true);
   return last.ok() && last->keys < first->keys ? first : last;
+}
+
+uint64_t DataStore::ApproximateChangeBytes(ReplicaId replica) const {
+  return ApproximateBytesOf(db_.get(), RecordKey(replica, RecordKind::kChanges, ""),
+                            RecordKindEnd(replica, RecordKind::kChanges));
+}
+
+void DataStore::FreeSpaceOf(ReplicaId destroyed) const {
+  if (options_.space != nullptr && options_.space->IsOverHalfFull()) {
+    options_.space->Compact(DiskSpace::Store::kData, ReplicaBegin(destroyed), ReplicaEnd(destroyed))
+        .IgnoreError();
+  }
 }
 
 void DataStore::NoteRemovals(ReplicaId replica, uint64_t values) {

@@ -17,19 +17,18 @@
 namespace quorate {
 namespace {
 
-constexpr int64_t kUnitsInCapacity = 128;
-constexpr int64_t kUnitBytesMin = int64_t{256} << 10;
-constexpr int64_t kUnitBytesMax = int64_t{256} << 20;
 // The units of room below which each DiskLevel from kLow on begins. It ends two units higher.
-constexpr std::array<int64_t, 3> kLevelUnits = {20, 16, 4};
+constexpr std::array<int64_t, 3> kLevelUnits = {kDiskUnitsForCopies, 16, 4};
 constexpr int64_t kRecoveryUnits = 2;
 // The units that each Use must leave. A follower takes whatever an equally full leader has taken.
-constexpr std::array<int64_t, 4> kUseUnits = {16, 10, 4, 3};
+constexpr std::array<int64_t, 4> kUseUnits = {16, kDiskUnitsForSnapshots, 4, 3};
 // Compact must leave half of the room, within these limits.
 constexpr int64_t kWatchdogUnitsMin = 1;
 constexpr int64_t kWatchdogUnitsMax = 6;
 constexpr int kShrinkStepsMax = 256;
 constexpr Duration kSnapshotRetryInterval = std::chrono::minutes(10);
+// A replica lacks room once snapshots were refused for this long, without a gap of half that.
+constexpr Duration kRefusalsLastFrom = std::chrono::seconds(10);
 // A value may be in the log's two kinds of files, in the data and in the kept changes at once.
 constexpr int64_t kCopiesOfValue = 4;
 constexpr int64_t kWriteOverheadBytes = 256;
@@ -39,10 +38,6 @@ constexpr Duration kBallastInterval = std::chrono::minutes(1);
 // RocksDB fails a store whose files exceed its limit, and only postpones a compaction that comes
 // within a buffer of the limit. So both are raised by more than any disk holds.
 constexpr uint64_t kBeyondAnyDisk = uint64_t{1} << 60;
-
-int64_t UnitFor(int64_t capacity) {
-  return std::clamp(capacity / kUnitsInCapacity, kUnitBytesMin, kUnitBytesMax);
-}
 
 // Scales the sizes so that one compaction reads about eight units at most. When space is short,
 // compactions may have to wait, and writes must not wait for them: drops are writes too.
@@ -154,8 +149,8 @@ DiskSpace::DiskSpace(const Runtime& runtime, Options options)
   DeleteBallast();
   if (const VolumeSpace space = SpaceOfVolume(env_, options_.folder); space.total_bytes != 0) {
     room_ = static_cast<int64_t>(space.free_bytes);
-    unit_ =
-        UnitFor(static_cast<int64_t>(space.free_bytes + SizeOfDirectory(env_, options_.folder)));
+    unit_ = DiskUnitFor(
+        static_cast<int64_t>(space.free_bytes + SizeOfDirectory(env_, options_.folder)));
     for (Tracked& store : stores_) {
       store.files.reset(rocksdb::NewSstFileManager(env_));
       store.files->SetCompactionBufferSize(kBeyondAnyDisk);
@@ -174,7 +169,7 @@ void DiskSpace::Configure(Store store, rocksdb::Options* options) {
     options->ignore_max_compaction_bytes_for_input = false;
     options->sst_file_manager = tracked.files;
     options->listeners.push_back(std::make_shared<Watchdog>(this));
-    if (room_ > unit_ * kUnitsInCapacity / 2) {
+    if (room_ > unit_ * kDiskUnitsInCapacity / 2) {
       tracked.files->SetMaxAllowedSpaceUsage(0);
     }
   }
@@ -223,8 +218,8 @@ void DiskSpace::Measure() {
   taken_ -= taken;
   capacity_ = static_cast<int64_t>(space.free_bytes + in_files);
   const bool was_short = state().level != DiskLevel::kHasRoom;
-  const bool unit_changes = std::abs(UnitFor(capacity_) - unit_) > unit_ / 4;
-  unit_ = unit_changes ? UnitFor(capacity_) : unit_.load();
+  const bool unit_changes = std::abs(DiskUnitFor(capacity_) - unit_) > unit_ / 4;
+  unit_ = unit_changes ? DiskUnitFor(capacity_) : unit_.load();
   SetLevel(room_, unit_);
   LimitCompactions();
   const bool is_short = state().level != DiskLevel::kHasRoom;
@@ -371,14 +366,29 @@ absl::Status DiskSpace::CheckSnapshotFits(ReplicaId replica, uint64_t written, u
       size - written +
       static_cast<uint64_t>((kUseUnits[static_cast<size_t>(use)] * unit_) + memtable_bytes_);
   if (space.free_bytes >= needed) {
+    refusals_.erase(replica);
     return absl::OkStatus();
   }
+  refusals_.try_emplace(replica, now, now).first->second.second = now;
   if (written > 0 || size == bytes) {
     too_large_[replica] = {size + (size / 4), now + kSnapshotRetryInterval};
   }
   return absl::UnavailableError(fmt::format(
       "the disk has {} MiB free, and a copy of the replica needs at least {} MiB: add disk space",
       space.free_bytes >> 20, (needed >> 20) + 1));
+}
+
+std::set<uint64_t> DiskSpace::ReplicasWithoutRoom() {
+  const MonotonicTime before = runtime_.clock->Now() - (kRefusalsLastFrom / 2);
+  const MutexLock lock(&mutex_);
+  std::erase_if(refusals_, [before](const auto& each) { return each.second.second < before; });
+  std::set<uint64_t> replicas;
+  for (const auto& [replica, times] : refusals_) {
+    if (times.second - times.first >= kRefusalsLastFrom) {
+      replicas.insert(replica.value());
+    }
+  }
+  return replicas;
 }
 
 bool DiskSpace::IsOutOfRoom() const {

@@ -7,6 +7,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 
@@ -61,6 +62,8 @@ class DiskSpace {
   // Returns an error if a file for an incoming replica may not grow by `bytes`, or if an earlier
   // one has shown that it will not fit. Blocks on the disk.
   [[nodiscard]] absl::Status CheckSnapshotFits(ReplicaId replica, uint64_t written, uint64_t bytes);
+  // Returns the incarnations for which that check has kept failing. Call it every few seconds.
+  [[nodiscard]] std::set<uint64_t> ReplicasWithoutRoom();
   // Compacts a range, or with an empty `end` the whole store, and gives up before the disk is full.
   absl::Status Compact(Store store, const std::string& begin, const std::string& end);
 
@@ -77,8 +80,8 @@ class DiskSpace {
     std::shared_ptr<rocksdb::SstFileManager> files;
     std::shared_ptr<const rocksdb::Options> configured;  // before any scaling
     std::atomic<bool> forced{false};  // a compaction runs that only the watchdog limits
-    std::atomic<bool> stuck{
-        false};  // its compactions may not fit, so writes must not wait for them
+    // Its compactions may not fit, so writes must not wait for them.
+    std::atomic<bool> stuck{false};
   };
 
   void Measure();
@@ -118,6 +121,8 @@ class DiskSpace {
   Mutex mutex_;          // also orders the calls of LimitCompactions
   // For each replica whose snapshot did not fit: its least size, and until when to believe that.
   std::map<ReplicaId, std::pair<uint64_t, MonotonicTime>> too_large_ ABSL_GUARDED_BY(mutex_);
+  // The first and the latest of each replica's refusals in a row.
+  std::map<ReplicaId, std::pair<MonotonicTime, MonotonicTime>> refusals_ ABSL_GUARDED_BY(mutex_);
   // Only Measure uses these.
   MonotonicTime level_rose_at_{};
   MonotonicTime next_ballast_at_{};

@@ -28,16 +28,19 @@ class PressureTest(ClusterTest):
         self.assert_code(DONE, nodes.kvctl_again("put", "config", "a", "1"))
         return nodes
 
-    @needs_namespace
-    def test_an_import_that_fills_all_disks_leaves_a_cluster_that_can_be_cleaned_up(self):
-        nodes = self.start_on_small_disks(3)
-        nodes.create_keyspace("events")
+    def fill(self, nodes, keyspace):
         path = os.path.join(nodes.folder, "events.jsonl")
         with open(path, "w", encoding="ascii") as file:
             for key in range(DISK_BYTES // 30_000):
                 print(json.dumps({"key": str(key), "value_b64": base64.b64encode(os.urandom(30_000)).decode()}),
                       file=file)
-        self.assertIn("drop and purge a keyspace", nodes.kvctl("import", "events", path).errors)
+        self.assertIn("drop and purge a keyspace", nodes.kvctl("import", keyspace, path).errors)
+
+    @needs_namespace
+    def test_an_import_that_fills_all_disks_leaves_a_cluster_that_can_be_cleaned_up(self):
+        nodes = self.start_on_small_disks(3)
+        nodes.create_keyspace("events")
+        self.fill(nodes, "events")
         self.assertGreater(int(nodes.kvctl_again("count", "events", output="raw").output) * 30_000, DISK_BYTES / 2)
         for node in nodes.nodes:
             node.kill()
@@ -63,6 +66,17 @@ class PressureTest(ClusterTest):
         node.wait_ready()
         self.assertEqual(nodes.kvctl_again("get", "config", "a", output="raw").output, "1")
         self.assert_code(DONE, nodes.kvctl_again("del", "config", "a"))
+
+    @needs_namespace
+    def test_a_restore_that_cannot_fit_is_refused_and_health_names_the_kept_changes(self):
+        nodes = self.start_on_small_disks(1)
+        nodes.create_keyspace("events", "--changes", "1h")
+        self.fill(nodes, "events")
+        wait_until(lambda: "shorten --changes (they take" in nodes.kvctl("health").output, PATIENCE_S, "it names them")
+        backups = os.path.join(nodes.folder, "backups")
+        self.assert_code(DONE, nodes.kvctl_again("backup", "create", backups, "events"))
+        self.assertRegex(nodes.kvctl("restore", backups, "events", "--as", "twin").errors, r"twin needs \d+ MiB")
+        self.assertNotIn("twin", nodes.kvctl_again("keyspace", "list", "--hidden").output)
 
     def test_a_drain_of_leaders_waits_for_them_and_is_named_by_health(self):
         nodes = self.new_cluster(3)

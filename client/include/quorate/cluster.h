@@ -213,6 +213,7 @@ struct NodeStatus {
   bool store_failed = false;       // all its replicas have stopped
   bool disk_full = false;          // it stores no more values
   bool disk_exhausted = false;     // its replicas take no writes at all
+  uint64_t change_bytes = 0;       // of its kept changes; 0 while the disk has much room
   std::string slow_reason{};       // why it has given up its leaders; empty if it is not slow
   std::string overloaded_queue{};  // where requests wait too long; empty if nowhere
 };

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <map>
 #include <utility>
 
 #include "server/cluster/state/replica_specs.h"
@@ -22,6 +23,7 @@ void DiskGauge::Tick() {
   }
   if (parts_.space != nullptr) {
     parts_.space->Refresh();
+    without_room_ = parts_.space->ReplicasWithoutRoom();
   }
   Publish(view->self());
   const bool with_sizes = SizesAreDue(*view);
@@ -38,13 +40,18 @@ void DiskGauge::Tick() {
     auto sizes = with_sizes ? MeasureSizes(*view) : nullptr;
     const VolumeSpace space = SpaceOfVolume(env_, disk_.folder);
     const uint64_t data_bytes = with_sizes ? SizeOfDirectory(env_, disk_.folder) : 0;
-    control_->Post([this, self = view->self(), sizes = std::move(sizes), space, data_bytes] {
-      measuring_ = false;
-      space_ = space;
-      data_bytes_ = sizes == nullptr ? data_bytes_ : data_bytes;
-      sizes_ = sizes == nullptr ? sizes_ : sizes;
-      Publish(self);
-    });
+    const uint64_t change_bytes = with_sizes ? MeasureChanges(*sizes) : 0;
+    control_->Post(
+        [this, self = view->self(), sizes = std::move(sizes), space, data_bytes, change_bytes] {
+          measuring_ = false;
+          space_ = space;
+          if (sizes != nullptr) {
+            data_bytes_ = data_bytes;
+            change_bytes_ = change_bytes;
+            sizes_ = sizes;
+          }
+          Publish(self);
+        });
   });
 }
 
@@ -61,12 +68,24 @@ std::shared_ptr<const ReplicaBytes> DiskGauge::MeasureSizes(const ClusterView& v
   return sizes;
 }
 
+uint64_t DiskGauge::MeasureChanges(const ReplicaBytes& replicas) const {
+  if (!disk_.change_bytes_of || parts_.space == nullptr || !parts_.space->IsOverHalfFull()) {
+    return 0;
+  }
+  uint64_t bytes = 0;
+  for (const auto& [replica, size] : std::map(replicas.begin(), replicas.end())) {
+    bytes += size == 0 ? 0 : disk_.change_bytes_of(ReplicaId(replica));
+  }
+  return bytes;
+}
+
 void DiskGauge::Publish(NodeId self) const {
   parts_.liveness->SetDisk(
       self, {.total_bytes = space_.total_bytes,
              .free_bytes = space_.free_bytes,
              .failed = !parts_.host->StoreHealth().ok(),
              .data_bytes = data_bytes_,
+             .change_bytes = change_bytes_,
              .state = parts_.space == nullptr ? DiskState() : parts_.space->state()});
 }
 

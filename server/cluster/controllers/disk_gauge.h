@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <set>
 #include <string>
 #include <utility>
 
@@ -32,6 +33,7 @@ class DiskGauge {
     std::string folder{};
     // Called on the background loop. If empty, nothing is measured.
     std::function<uint64_t(ReplicaId)> bytes_of{};
+    std::function<uint64_t(ReplicaId)> change_bytes_of{};  // of its kept changes; may be empty
   };
   // These must outlive this object.
   struct Parts {
@@ -56,10 +58,13 @@ class DiskGauge {
 
   // Each measurement yields a new object. Returns null before the first.
   [[nodiscard]] const std::shared_ptr<const ReplicaBytes>& sizes() const { return sizes_; }
+  // See NodeObservation.
+  [[nodiscard]] const std::set<uint64_t>& without_room() const { return without_room_; }
 
  private:
   [[nodiscard]] bool SizesAreDue(const ClusterView& view) const;
-  // Runs on the background loop.
+  // These two run on the background loop.
+  [[nodiscard]] uint64_t MeasureChanges(const ReplicaBytes& replicas) const;
   [[nodiscard]] std::shared_ptr<const ReplicaBytes> MeasureSizes(const ClusterView& view) const;
   void Publish(NodeId self) const;
 
@@ -71,7 +76,10 @@ class DiskGauge {
   const Disk disk_;
   bool measuring_ = false;
   VolumeSpace space_;
-  uint64_t data_bytes_ = 0;  // measured together with sizes_
+  std::set<uint64_t> without_room_;
+  // These two are measured together with sizes_.
+  uint64_t data_bytes_ = 0;
+  uint64_t change_bytes_ = 0;
   std::shared_ptr<const ReplicaBytes> sizes_;
   // The start time and cluster epoch of the last size measurement.
   MonotonicTime sizes_at_;

@@ -24,7 +24,7 @@ constexpr Duration kSizesKept = std::chrono::seconds(30);
 // Clears the fields that change with every heartbeat.
 NodeObservations WithoutDiskUsage(NodeObservations observed) {
   for (auto& [node, seen] : observed) {
-    seen.disk = {.failed = seen.disk.failed};
+    seen.disk = {.failed = seen.disk.failed, .state = seen.disk.state};
     seen.sizes = nullptr;
     seen.arrived.clear();
   }
@@ -100,6 +100,10 @@ void PlacementController::ReportDamage() {
       report.add_silent(replica.value());
     }
   }
+  if (parts_.gauge != nullptr) {
+    const std::set<uint64_t>& replicas = parts_.gauge->without_room();
+    report.mutable_without_room()->Assign(replicas.begin(), replicas.end());
+  }
   const NodeId leader = parts_.meta->leader();
   const auto sizes = parts_.gauge == nullptr ? nullptr : parts_.gauge->sizes();
   if (sizes != nullptr && (sizes != sizes_sent_ || leader != sizes_sent_to_)) {
@@ -116,6 +120,7 @@ void PlacementController::OnDamageReport(const internal::v1::Envelope& envelope)
     damage_[NodeId(envelope.from_node())] = {
         .incarnations = {report.incarnations().begin(), report.incarnations().end()},
         .silent = {report.silent().begin(), report.silent().end()},
+        .without_room = {report.without_room().begin(), report.without_room().end()},
         .complete = report.complete(),
         .boot = envelope.boot(),
         .heard = clock_->Now()};
@@ -148,6 +153,7 @@ NodeObservations PlacementController::Observe(const ClusterView& view) {
         damage != damage_.end() && now - damage->second.heard <= timing_.dead_after) {
       observed[node_id].damaged = damage->second.incarnations;
       observed[node_id].silent = damage->second.silent;
+      observed[node_id].without_room = damage->second.without_room;
       observed[node_id].reported =
           damage->second.complete && now - damage->second.heard <= 2 * timing_.heartbeat_interval;
     }
@@ -163,6 +169,7 @@ NodeObservations PlacementController::Observe(const ClusterView& view) {
   timers_.AddTo(view.state(), now, &observed);
   if (parts_.gauge != nullptr) {
     observed[view.self()].sizes = parts_.gauge->sizes();
+    observed[view.self()].without_room = parts_.gauge->without_room();
   }
   return observed;
 }

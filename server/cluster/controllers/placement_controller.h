@@ -93,6 +93,7 @@ class PlacementController {
   struct Damage {
     std::set<uint64_t> incarnations;
     std::set<uint64_t> silent;
+    std::set<uint64_t> without_room;
     bool complete = false;
     uint64_t boot = 0;
     MonotonicTime heard;

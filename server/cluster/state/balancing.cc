@@ -6,6 +6,7 @@
 
 #include "fmt/format.h"
 #include "server/cluster/state/cluster_state_moves.h"
+#include "server/cluster/state/keyspace_policy.h"
 #include "server/cluster/state/move_end.h"
 #include "server/cluster/state/state_lookup.h"
 
@@ -18,9 +19,11 @@ void MarkFixedAndMoving(const kv::v1::Keyspace& keyspace, const NodeConditions& 
   const auto is_settled = [&nodes](const kv::v1::ReplicaRef& replica) {
     return nodes.IsFit(replica) && !nodes.IsDrained(replica);
   };
+  const bool would_restart_copy = IsCopyTarget(keyspace) && IsQuorum(keyspace);
   for (const kv::v1::PartitionPlacement& placement : keyspace.partitions()) {
     const uint32_t partition = placement.partition();
-    if (placement.pinned() || placed->partitions[partition].size() != placed->replicas ||
+    if (placement.pinned() || would_restart_copy ||
+        placed->partitions[partition].size() != placed->replicas ||
         !std::ranges::all_of(placement.replicas(), is_settled) ||
         !std::ranges::all_of(placement.coming(), is_settled)) {
       placed->fixed.insert(partition);
@@ -67,13 +70,19 @@ std::string WhyNotBalancing(const internal::v1::ClusterState& state,
   if (AnyCanBegin(replacements)) {
     return "replicas that are missing, surplus or must leave their node come first";
   }
-  if (std::ranges::any_of(state.keyspaces(), IsCopyTarget)) {
+  const NodeConditions nodes(state, observed);
+  // Writes and copies may then wait for a new node to take some replicas.
+  const bool is_urgent = std::ranges::any_of(observed, [&nodes](const auto& each) {
+    return each.second.IsShortOfSpace() && !nodes.IsDrained(each.first);
+  });
+  if (!is_urgent && std::ranges::any_of(state.keyspaces(), IsCopyTarget)) {
     return "a keyspace is being copied into new partitions";
   }
   if (const std::vector<NodeId> awaited = AwaitedNodesOf(state, observed); !awaited.empty()) {
     return fmt::format("{} must return first, or be replaced or drained", NamesOf(awaited));
   }
-  if (std::ranges::any_of(observed, [](const auto& each) { return each.second.changed_lately; })) {
+  if (!is_urgent &&
+      std::ranges::any_of(observed, [](const auto& each) { return each.second.changed_lately; })) {
     return "a node has come or gone lately, or the meta group has a new leader: balancing waits "
            "for up to a minute after that";
   }

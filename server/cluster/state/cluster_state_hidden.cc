@@ -255,6 +255,7 @@ absl::Status ApplyShowKeyspaces(ClusterState* state, const internal::v1::ShowKey
     keyspace->clear_dropped_name();
     keyspace->clear_keep_ms();
     keyspace->clear_restoring();
+    keyspace->clear_expected_bytes();
   }
   if (!hidden.empty()) {
     SettleNames(state);

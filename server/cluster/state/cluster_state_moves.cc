@@ -267,7 +267,7 @@ PartitionPlacement PlannedOn(const PartitionPlacement& placement, bool is_quorum
 absl::StatusOr<ReplicaRef> SuccessorOf(const PartitionPlacement& placement, uint64_t survivor) {
   for (const auto* replicas : {&placement.replicas(), &placement.coming()}) {
     for (const ReplicaRef& replica : *replicas) {
-      if (replica.incarnation() == survivor) {
+      if (replica.incarnation() == survivor && !replica.discarded()) {
         ReplicaRef successor;
         successor.set_node_id(replica.node_id());
         successor.set_joined(true);
@@ -366,6 +366,9 @@ PartitionPlacement WithMove(const PartitionPlacement& placement, const BeginMove
   }
   while (next != begin.to_nodes().end()) {
     add_next();
+  }
+  for (ReplicaRef& replica : *moved.mutable_replicas()) {
+    replica.set_discarded(begin.discards() && Contains(begin.leaving(), replica.incarnation()));
   }
   return moved;
 }

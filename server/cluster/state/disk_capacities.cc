@@ -31,7 +31,22 @@ bool LacksCopies(const kv::v1::Keyspace& keyspace, const kv::v1::PartitionPlacem
           }));
 }
 
+int64_t BytesOfAll(const NodeObservation& node) {
+  int64_t sum = 0;
+  if (node.sizes != nullptr) {
+    for (const auto& [incarnation, bytes] : *node.sizes) {
+      sum += BytesOfOne(bytes);
+    }
+  }
+  return sum;
+}
+
 }  // namespace
+
+int64_t RoomAbove(int64_t units, const NodeObservation& node) {
+  const int64_t free = VolumeBytes(node.disk.free_bytes);
+  return free - (units * DiskUnitFor(free + BytesOfAll(node)));
+}
 
 DiskCapacities::DiskCapacities(const internal::v1::ClusterState& state,
                                const NodeObservations& observed) {
@@ -48,11 +63,7 @@ DiskCapacities::DiskCapacities(const internal::v1::ClusterState& state,
     return;
   }
   for (auto& [node, disk] : disks_) {
-    if (const auto& sizes = nodes.ObservationOf(node).sizes; sizes != nullptr) {
-      for (const auto& [incarnation, bytes] : *sizes) {
-        disk.own += BytesOfOne(bytes);
-      }
-    }
+    disk.own = BytesOfAll(nodes.ObservationOf(node));
   }
   for (const kv::v1::Keyspace& keyspace : state.keyspaces()) {
     for (const kv::v1::PartitionPlacement& placement : keyspace.partitions()) {

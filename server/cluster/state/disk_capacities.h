@@ -18,6 +18,9 @@ inline constexpr int64_t kGuestPercentMax = 1;
 // taking up to half of the remaining space, would fill the other disks until they failed too.
 inline constexpr int64_t kDiskPercentInNeedMax = 90;
 
+// Returns what the node can still store before only so many units are free (disk_state.h).
+[[nodiscard]] int64_t RoomAbove(int64_t units, const NodeObservation& node);
+
 // Decides which disks have space for which replicas. A replica fits if it leaves the disk at most
 // kDiskPercentMax full, counting incoming moves. Missing data blocks nothing: an unknown disk has
 // space, and a replica of unknown size is empty.

@@ -27,6 +27,8 @@ struct NodeObservation {
   // groups; the others only have an unreadable value.
   std::set<uint64_t> damaged{};
   std::set<uint64_t> silent{};
+  // Those that are not damaged, but need a snapshot for which its disk has no room.
+  std::set<uint64_t> without_room{};
   // The node recently reported on all its replicas, so those not in `damaged` are healthy.
   bool reported = false;
   ReportedDisk disk{};
@@ -41,6 +43,10 @@ struct NodeObservation {
 
   // Returns whether its replicas can work. A node with a failed store only sends heartbeats.
   [[nodiscard]] bool IsAvailable() const { return alive && !disk.failed; }
+  // Returns whether its disk has stopped copies, and perhaps more.
+  [[nodiscard]] bool IsShortOfSpace() const {
+    return IsAvailable() && disk.state.level != DiskLevel::kHasRoom && disk.state.lasting;
+  }
   // Nothing should be placed on a lost node, or wait for it.
   [[nodiscard]] bool IsLost() const { return gone || disk.failed; }
 

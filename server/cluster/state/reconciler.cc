@@ -13,6 +13,7 @@
 #include "server/cluster/state/meta_step.h"
 #include "server/cluster/state/move_end.h"
 #include "server/cluster/state/rebuilds.h"
+#include "server/cluster/state/rebuilds_for_space.h"
 #include "server/cluster/state/replacements.h"
 #include "server/cluster/state/state_lookup.h"
 #include "server/cluster/state/step_list.h"
@@ -137,6 +138,7 @@ class ReconcilePass {
     if (balances) {
       AddBalancing();
     }
+    AddRebuildsForSpace();
     ReconcilePlan plan;
     for (auto& [group, blocked] : blocked_) {
       if (!steps_.Touches(group)) {
@@ -209,6 +211,18 @@ class ReconcilePass {
       }
       MarkBlocked(keyspace, placement, std::move(rebuild.why_not));
     });
+  }
+
+  // These ignore the nodes' limits, since the moves that are open may wait for the space.
+  void AddRebuildsForSpace() {
+    for (const auto& [node, seen] : observed_) {
+      for (auto& [keyspace, placement, rebuild] : RebuildsForSpace(state_, nodes_, node)) {
+        if (rebuild.begin) {
+          steps_.BeginAtOnce(*std::move(rebuild.begin));
+        }
+        MarkBlocked(keyspace, *placement, std::move(rebuild.why_not));
+      }
+    }
   }
 
   void AddMetaStep() {
@@ -285,6 +299,11 @@ ReconcilePlan PlanReconciliation(const ClusterState& state, const NodeObservatio
         std::ranges::any_of(observed, [](const auto& each) { return each.second.sheds; }) ||
         !ReconcilePass(state, observed, boundless).Take().steps.empty();
   }
+  plan.disks_are_tight =
+      plan.disks_are_tight ||
+      (plan.steps.empty() && std::ranges::any_of(observed, [](const auto& each) {
+         return !each.second.without_room.empty() || each.second.IsShortOfSpace();
+       }));
   return plan;
 }
 

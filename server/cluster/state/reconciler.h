@@ -39,6 +39,7 @@ struct ReconcilePlan {
 //   4. Add and drop replicas, empty drained and replaced nodes, and improve zone spread
 //      (replacements.h).
 //   5. Balance replicas, and then leaders (balancing.h).
+//   6. Rebuild replicas that have no room for a snapshot (rebuilds_for_space.h).
 //
 // Blocked work delays nothing else: a move begins only if it can complete (move_end.h), and a stuck
 // move does not count against any node's limit. A move also needs disk space to begin

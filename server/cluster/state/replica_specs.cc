@@ -24,6 +24,7 @@ void AddMember(const ReplicaRef& replica, ReplicaSpec* spec) {
     return;
   }
   spec->members.emplace_back(id, NodeId(replica.node_id()));
+  spec->discarded = replica.discarded() ? id : spec->discarded;
   if (replica.joined()) {
     spec->joined.push_back(id);
   }

@@ -15,6 +15,7 @@ struct ReportedDisk {
   bool failed = false;
   // Size of the data directory. A node knows only its own; 0: unknown.
   uint64_t data_bytes = 0;
+  uint64_t change_bytes = 0;  // of those, the kept changes; likewise
   DiskState state{};
 
   friend bool operator==(const ReportedDisk&, const ReportedDisk&) = default;

@@ -10,7 +10,6 @@
 #include "server/replication/applying/recovery.h"
 #include "server/runtime/log.h"
 #include "server/storage/data_store.h"
-#include "server/storage/key_format.h"
 #include "server/storage/log_store.h"
 #include "server/storage/replica_snapshot.h"
 #include "server/storage/staged_snapshot.h"
@@ -177,12 +176,8 @@ absl::Status TakeOver(HostContext& context, const ReplicaSpec& spec) {
   if (!removed.ok()) {
     LogWarning("replica/survivor_not_removed", {{"incarnation", spec.recovered_from.value()},
                                                 {"error", std::string(removed.message())}});
-  } else if (left->has_value() && context.space != nullptr && context.space->IsOverHalfFull()) {
-    // The next replica needs this space. If it is not freed, that one reports the lack.
-    context.space
-        ->Compact(DiskSpace::Store::kData, ReplicaBegin(spec.recovered_from),
-                  ReplicaEnd(spec.recovered_from))
-        .IgnoreError();
+  } else if (left->has_value()) {
+    context.data->FreeSpaceOf(spec.recovered_from);  // for the next replica
   }
   return absl::OkStatus();
 }

@@ -169,6 +169,7 @@ void ReplicaSet::BeginRemoval(const ReplicaSpec& spec) {
 void ReplicaSet::FinishRemoval(const ReplicaSpec& spec) {
   // While the replica is still a member, keep its data as a last resort.
   bool keeps_data = false;
+  bool makes_room = false;
   // Keep the log too if this is the group's only copy.
   bool keeps_all = IsPermanent(spec.self);
   // Only the last of many removals flushes, since every few flushes cost a compaction.
@@ -180,7 +181,8 @@ void ReplicaSet::FinishRemoval(const ReplicaSpec& spec) {
     });
     const auto found = entries_.find(spec.group);
     if (found != entries_.end() && found->second.successor) {
-      keeps_data = found->second.successor->Names(spec.self);
+      makes_room = found->second.successor->discarded == spec.self;
+      keeps_data = found->second.successor->Names(spec.self) && !makes_room;
       keeps_all = keeps_all || found->second.successor->recovered_from == spec.self;
     }
   }
@@ -198,6 +200,8 @@ void ReplicaSet::FinishRemoval(const ReplicaSpec& spec) {
     LogError("replica/not_removed",
              {{"group", spec.group.value()}, {"error", std::string(status.message())}});
     context_->Poison(status);
+  } else if (makes_room) {
+    context_->data->FreeSpaceOf(spec.self);
   }
   MutexLock lock(&mutex_);
   const auto found = entries_.find(spec.group);

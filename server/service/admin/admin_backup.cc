@@ -13,7 +13,9 @@
 #include "server/cluster/state/cluster_state.h"
 #include "server/cluster/state/cluster_state_hidden.h"
 #include "server/cluster/state/keyspace_policy.h"
+#include "server/replication/feature_level.h"
 #include "server/service/admin/admin_service.h"
+#include "server/service/copy/copy_plan.h"
 #include "server/service/known_fields.h"
 
 namespace quorate {
@@ -71,6 +73,34 @@ absl::StatusOr<kv::v1::Keyspace> KeyspaceToRestore(const kv::v1::BeginRestoreReq
   wanted.set_restoring(true);
   wanted.set_restored_from(request.source());
   return wanted;
+}
+
+// Kept keyspaces are erased when their space is needed.
+void CountKeptAsFree(const ClusterState& state, NodeObservations* observed) {
+  const NodeConditions nodes(state, *observed);
+  for (const kv::v1::Keyspace& keyspace : state.keyspaces()) {
+    for (const kv::v1::PartitionPlacement& placement : keyspace.partitions()) {
+      for (const kv::v1::ReplicaRef& replica : placement.replicas()) {
+        (*observed)[NodeId(replica.node_id())].disk.free_bytes +=
+            IsKept(keyspace) ? nodes.BytesOf(replica).value_or(0) : 0;
+      }
+    }
+  }
+}
+
+// A meta leader that is too new to know the disks lets the restore begin.
+absl::Status ReserveDisks(const ClusterView& view, const ReconcileReport* report,
+                          const kv::v1::BeginRestoreRequest& request, kv::v1::Keyspace* planned) {
+  NodeObservations observed = report == nullptr ? NodeObservations() : report->observed;
+  const kv::v1::Keyspace* const source = FindKeyspace(view.state(), request.clone_of());
+  const uint64_t bytes = source == nullptr
+                             ? request.disk_bytes()
+                             : DiskBytesOf(*source, NodeConditions(view.state(), observed));
+  if (source == nullptr) {  // a clone must not crowd out the kept keyspace that it copies
+    CountKeptAsFree(view.state(), &observed);
+  }
+  planned->set_expected_bytes(FeatureLevelIn(view.state()) >= kRestoreSizesFrom ? bytes : 0);
+  return CheckCopyFits(view, observed, bytes, *planned);
 }
 
 Planned PlanFinishRestore(const ClusterState& state, const kv::v1::FinishRestoreRequest& request) {
@@ -145,7 +175,11 @@ void NodeAdminService::Handle(const CallContext& call, const kv::v1::TakeSnapsho
 
 void NodeAdminService::Handle(const CallContext& call, const kv::v1::BeginRestoreRequest& request,
                               Reply<kv::v1::BeginRestoreResponse> reply) {
-  auto wanted = KeyspaceToRestore(request);
+  google::protobuf::RepeatedPtrField<std::string> source;
+  *source.Add() = request.clone_of();
+  const absl::Status allowed =
+      request.clone_of().empty() ? absl::OkStatus() : CheckAdminOfAll(call, source);
+  auto wanted = allowed.ok() ? KeyspaceToRestore(request) : allowed;
   if (!wanted.ok()) {
     reply(wanted.status());
     return;
@@ -159,10 +193,14 @@ void NodeAdminService::Handle(const CallContext& call, const kv::v1::BeginRestor
                                    request.name(), quota, request.bytes()));
     }
     Planned command = PlanCreation(view, *parts_.liveness, context_->clock->Now(), wanted);
-    if (command.ok() && command->has_value()) {
-      (*command)->mutable_create_keyspace()->set_source_era(request.source_era());
+    if (!command.ok() || !command->has_value()) {
+      return command;
     }
-    return command;
+    auto& create = *(*command)->mutable_create_keyspace();
+    create.set_source_era(request.source_era());
+    const absl::Status fits = ReserveDisks(view, parts_.membership->LatestReport().get(), request,
+                                           create.mutable_keyspace());
+    return fits.ok() ? std::move(command) : fits;
   };
   change->is_visible = [name = request.name()](const ClusterView& view) {
     return HolderOf(view.state(), name) != nullptr;

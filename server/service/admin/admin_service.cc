@@ -72,6 +72,14 @@ void AddPeers(const ClusterView& view, const Liveness& liveness, const MetaClien
   }
 }
 
+void DescribeDisk(const ReportedDisk& disk, kv::v1::GetNodeStatusResponse* response) {
+  response->set_change_bytes(disk.change_bytes);
+  response->set_disk_total_bytes(disk.total_bytes);
+  response->set_disk_free_bytes(disk.free_bytes);
+  response->set_disk_full(disk.state.level >= DiskLevel::kFull);
+  response->set_disk_exhausted(disk.state.level == DiskLevel::kExhausted);
+}
+
 }  // namespace
 
 std::shared_ptr<AdminChange> NodeAdminService::NewChange(const CallContext& call,
@@ -141,10 +149,7 @@ void NodeAdminService::Handle(const CallContext& /*call*/,
   const ReportedDisk disk = parts_.liveness->DiskOf(self.node_id);
   response.set_disk_bytes(disk.data_bytes != 0 ? disk.data_bytes
                                                : sum("quorate_rocksdb_sst_bytes"));
-  response.set_disk_total_bytes(disk.total_bytes);
-  response.set_disk_free_bytes(disk.free_bytes);
-  response.set_disk_full(disk.state.level >= DiskLevel::kFull);
-  response.set_disk_exhausted(disk.state.level == DiskLevel::kExhausted);
+  DescribeDisk(disk, &response);
   const LoadGauge::Description load = parts_.membership->DescribeLoad();
   response.set_slow_reason(load.slow_reason);
   response.set_overloaded_queue(load.overloaded_queue);

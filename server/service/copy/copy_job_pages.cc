@@ -142,7 +142,6 @@ Coroutine<> CopyJob::CopyPage(Sides sides, Stream* stream, const Answers* fences
   std::vector<CopyCommand> loads(has_news ? range.count : 0, load);
   const size_t bytes = page.ByteSizeLong();
   stream->trickles = stream->reader.cursor().keys_done() && bytes < kTrickleBytes;
-  loaded_bytes_ += stream->loaded.keys_done() ? 0 : bytes;
   // The changes are not slowed down, or a copy might never catch up with the writes.
   const uint32_t slowdown = stream->loaded.keys_done() ? 1 : parts_.pressure->bulk_slowdown();
   parts_.rate->Spend(bytes * (IsQuorum(target) ? target.policy().replicas() : 1) * slowdown,
@@ -158,6 +157,7 @@ Coroutine<> CopyJob::CopyPage(Sides sides, Stream* stream, const Answers* fences
                    std::move(loads[i]), deadline, &answers);
   }));
   if (!stream->loaded.keys_done()) {
+    loaded_bytes_ += bytes;
     progress_at_ = sender_->Now();
   }
   stream->loaded = stream->reader.cursor();

@@ -20,32 +20,64 @@ using kv::v1::KeyspacePolicy;
 
 // A larger partition takes minutes to move or rebuild.
 constexpr uint64_t kAdvisedPartitionBytesMax = uint64_t{8} << 30;
+// Keeps sums of the sizes that clients name from overflowing.
+constexpr uint64_t kCopyBytesMax = uint64_t{1} << 48;
 // A smaller keyspace need not use all nodes.
 constexpr uint64_t kSpreadFromBytes = uint64_t{1} << 30;
 
-absl::Status CheckCopyFits(const ClusterView& view, const NodeObservations& observed,
-                           uint64_t bytes, const Keyspace& target) {
-  std::map<NodeId, uint64_t> needed;
+// Adds what each node has yet to store of a keyspace that will have `bytes`.
+void AddMissingBytes(const Keyspace& target, uint64_t bytes, const NodeConditions& nodes,
+                     std::map<NodeId, uint64_t>* missing) {
+  const uint64_t each = std::min(bytes, kCopyBytesMax) / target.policy().partitions();
   for (const kv::v1::PartitionPlacement& placement : target.partitions()) {
     for (const kv::v1::ReplicaRef& replica : placement.replicas()) {
-      needed[NodeId(replica.node_id())] += bytes / target.policy().partitions();
+      (*missing)[NodeId(replica.node_id())] +=
+          each - std::min(each, nodes.BytesOf(replica).value_or(0));
+    }
+  }
+}
+
+}  // namespace
+
+absl::Status CheckCopyFits(const ClusterView& view, const NodeObservations& observed,
+                           uint64_t bytes, const Keyspace& target) {
+  const NodeConditions nodes(view.state(), observed);
+  std::map<NodeId, uint64_t> needed;
+  AddMissingBytes(target, bytes, nodes, &needed);
+  std::map<NodeId, uint64_t> reserved;
+  for (const Keyspace& other : view.state().keyspaces()) {
+    if (const Keyspace* const copy = FindKeyspaceById(view.state(), other.copy().target_id());
+        copy != nullptr && other.name() != target.name()) {  // a copy that begins again is replaced
+      AddMissingBytes(*copy, DiskBytesOf(other, nodes), nodes, &reserved);
+    } else if (IsRestoring(other)) {
+      AddMissingBytes(other, other.expected_bytes(), nodes, &reserved);
     }
   }
   const DiskCapacities disks(view.state(), observed);
   for (const auto& [node, share] : needed) {
     const NodeCapacity capacity = disks.CapacityOn(node);
-    if (capacity.FitOf(static_cast<int64_t>(share)) == DiskFit::kNone) {
-      const int64_t room = std::max({capacity.bytes, capacity.last_resort_bytes, int64_t{0}});
-      return InvalidField("name",
-                          fmt::format("a second copy of {} needs {} MiB on node {}, which "
-                                      "has room for {} MiB: add nodes or disk space",
-                                      target.name(), (share >> 20) + 1, node.value(), room >> 20));
+    const NodeObservation& seen = nodes.ObservationOf(node);
+    // A restore may be the only way back to the data, so it may take all that the node allows.
+    const int64_t limit = IsRestoring(target) && seen.disk.total_bytes != 0
+                              ? RoomAbove(kDiskUnitsForCopies, seen)
+                              : std::max(capacity.bytes, capacity.last_resort_bytes);
+    const int64_t room = std::max(limit - static_cast<int64_t>(reserved[node]), kEmptyReplicaBytes);
+    if (std::cmp_greater(share, room)) {
+      kv::v1::ErrorDetail detail;
+      detail.set_reason(kv::v1::REASON_INVALID_FIELD);
+      detail.set_outcome(kv::v1::OUTCOME_NOT_DONE);
+      detail.set_field("name");
+      return MakeError(
+          detail,
+          fmt::format("{}{} needs {} MiB on node {}, which has room for {} MiB{}: add nodes or "
+                      "disk space",
+                      IsRestoring(target) ? "" : "a second copy of ", target.name(),
+                      (share >> 20) + 1, node.value(), room >> 20,
+                      reserved[node] == 0 ? "" : " beside the copies and restores in kvctl tasks"));
     }
   }
   return absl::OkStatus();
 }
-
-}  // namespace
 
 uint64_t DiskBytesOf(const Keyspace& keyspace, const NodeConditions& nodes) {
   uint64_t bytes = 0;

@@ -17,6 +17,11 @@ namespace quorate {
 // Returns the size of one replica of each partition, on disk.
 [[nodiscard]] uint64_t DiskBytesOf(const kv::v1::Keyspace& keyspace, const NodeConditions& nodes);
 
+// Fails unless the planned keyspace `target` of a copy, restore or clone fits on its nodes once it
+// has `bytes`. The others that are running count at their final size.
+[[nodiscard]] absl::Status CheckCopyFits(const ClusterView& view, const NodeObservations& observed,
+                                         uint64_t bytes, const kv::v1::Keyspace& target);
+
 // Returns the complete policy that the request asks for.
 [[nodiscard]] absl::StatusOr<kv::v1::KeyspacePolicy> PolicyAfterCopy(
     kv::v1::KeyspacePolicy policy, const kv::v1::RepartitionKeyspaceRequest& request);

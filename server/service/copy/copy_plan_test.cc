@@ -47,6 +47,25 @@ TEST_F(CopyPlanTest, RefusesACopyThatWouldFillADisk) {
   EXPECT_THAT(std::string(Plan().message()), HasSubstr("on node 1, which has room for 30720 MiB"));
 }
 
+TEST_F(CopyPlanTest, CountsOtherCopiesAndRestoresAtTheirFinalSize) {
+  Fill(/*nodes=*/3, 20 * kGiB);
+  AddKeyspace("other", {{1, 2, 3}});
+  kv::v1::Keyspace& other = *state_.mutable_keyspaces(1);
+  other.set_restoring(true);
+  other.set_expected_bytes(11 * kGiB);
+  EXPECT_THAT(std::string(Plan().message()), HasSubstr("room for 19456 MiB beside the copies"));
+
+  const kv::v1::Keyspace restored = other;
+  const auto fits = [&](uint64_t bytes) {
+    return CheckCopyFits(ClusterView(state_, NodeId(1)), sights_, bytes, restored).ok();
+  };
+  other.clear_restoring();
+  EXPECT_TRUE(fits(44 * kGiB)) << "a restore need leave only the reserve of 5 GiB";
+  state_.mutable_keyspaces(0)->mutable_copy()->set_target_id(other.keyspace_id());
+  EXPECT_TRUE(fits(24 * kGiB));
+  EXPECT_FALSE(fits(26 * kGiB));
+}
+
 TEST_F(CopyPlanTest, AdvisesMorePartitionsForLargeOnes) {
   Fill(/*nodes=*/3, 8 * kGiB);
   EXPECT_THAT(PartitionAdvice(state_, sights_), IsEmpty());

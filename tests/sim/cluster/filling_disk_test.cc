@@ -5,6 +5,7 @@
 #include "gtest/gtest.h"
 #include "proto/error_detail.h"
 #include "tests/sim/cluster/operated_nodes.h"
+#include "tools/kvctl/backup/restore.h"
 
 namespace quorate::sim {
 namespace {
@@ -103,9 +104,41 @@ TEST_P(FillingDiskTest, OneSmallDiskStopsNoWriteAndCatchesUpLater) {
   WriteKeys(kExpiring, 16, "v");
 }
 
+TEST_P(FillingDiskTest, ACloneThatCannotFitIsRefusedAtOnce) {
+  for (int key = 0; key < 420; ++key) {
+    ASSERT_TRUE(PutLarge(key).ok()) << key;
+  }
+  scheduler_.RunFor(12 * kSecond);
+  terminal_.Run([](kvctl::ClusterLink& link) {
+    EXPECT_THAT(kvctl::Clone(&link, kExpiring, "twin", {}, 1).status().ToString(),
+                ::testing::HasSubstr("twin needs 1"));
+    EXPECT_TRUE(kvctl::Clone(&link, "config", "twin", {}, 2).ok());
+  });
+}
+
 INSTANTIATE_TEST_SUITE_P(Both, FillingDiskTest,
                          ::testing::Values(client::Replication::kRaft,
                                            client::Replication::kQuorum));
+
+class SnapshotWithoutRoomTest : public FillingDiskTest {};
+
+TEST_P(SnapshotWithoutRoomTest, TheReplicaIsRebuiltInPlaceOfItsOldData) {
+  const std::string value(kValueBytes, 'v');
+  for (int key = 0; key < 420; ++key) {
+    ASSERT_TRUE(Write("config", KeyOf(key), value).ok()) << key;
+  }
+  cluster_.Crash(3, CrashKind::kProcess);
+  WriteKeys("config", 64, value);
+  scheduler_.RunFor(40 * kSecond);
+  StartAll();
+  scheduler_.RunFor(40 * kSecond);
+  cluster_.Crash(1, CrashKind::kProcess);
+  WriteKeys("config", 1, value);
+  ExpectKeys("config", 64, value);
+}
+
+INSTANTIATE_TEST_SUITE_P(Raft, SnapshotWithoutRoomTest,
+                         ::testing::Values(client::Replication::kRaft));
 
 }  // namespace
 

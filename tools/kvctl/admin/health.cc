@@ -44,12 +44,12 @@ class Holdings {
     }
   }
 
-  [[nodiscard]] size_t SoundOf(const client::Partition& partition) const {
+  [[nodiscard]] size_t SoundOf(const client::Partition& partition, bool needs_room) const {
     return static_cast<size_t>(
-        std::count_if(partition.replicas.begin(), partition.replicas.end(), [this](auto replica) {
+        std::count_if(partition.replicas.begin(), partition.replicas.end(), [&](auto replica) {
           const client::NodeStatus* status = answers_.StatusOf(replica.node_id);
-          return status != nullptr && !status->store_failed && !status->disk_exhausted &&
-                 !unsound_.contains(replica.incarnation);
+          return status != nullptr && !status->store_failed &&
+                 !(needs_room && status->disk_exhausted) && !unsound_.contains(replica.incarnation);
         }));
   }
 
@@ -70,11 +70,10 @@ class Holdings {
 };
 
 // The worst first.
-enum class Lack : uint8_t { kAll, kMajority, kOwners, kLeader, kSome, kNothing };
+enum class Lack : uint8_t { kAll, kMajority, kOwners, kLeader, kRoom, kSome, kNothing };
 
-Lack LackOf(const client::Policy& policy, const client::Partition& partition,
-            const Holdings& holdings) {
-  const size_t sound = holdings.SoundOf(partition);
+Lack LackWith(size_t sound, const client::Policy& policy, const client::Partition& partition,
+              const Holdings& holdings) {
   if (sound == 0) {
     return Lack::kAll;
   }
@@ -93,6 +92,15 @@ Lack LackOf(const client::Policy& policy, const client::Partition& partition,
   return sound < policy.replicas ? Lack::kSome : Lack::kNothing;
 }
 
+// Replicas on exhausted disks still vote and have their data, so they call for no recovery.
+Lack LackOf(const client::Policy& policy, const client::Partition& partition,
+            const Holdings& holdings) {
+  const auto lack = [&](bool needs_room) {
+    return LackWith(holdings.SoundOf(partition, needs_room), policy, partition, holdings);
+  };
+  return std::min(lack(/*needs_room=*/false), std::max(lack(/*needs_room=*/true), Lack::kRoom));
+}
+
 std::string LackText(Lack lack, size_t count) {
   const std::string partitions = Counted(count, "partition");
   switch (lack) {
@@ -104,6 +112,8 @@ std::string LackText(Lack lack, size_t count) {
       return fmt::format("TOO FEW OWNERS for the quorums of {}", partitions);
     case Lack::kLeader:
       return fmt::format("NO LEADER just now for {}", partitions);
+    case Lack::kRoom:
+      return fmt::format("NO DISK SPACE for any write to {}", partitions);
     case Lack::kSome:
     case Lack::kNothing:
       break;
@@ -185,9 +195,12 @@ void AddLoadFindings(const client::Node& node, const client::NodeStatus& status,
   if (status.disk_full) {
     add(Health::kDegraded,
         fmt::format(": its DISK IS FULL, with {} of {} free, and takes no {}. Delete keys, drop "
-                    "and purge a keyspace, shorten --changes, or add nodes or disk space",
+                    "and purge a keyspace, {}or add nodes or disk space",
                     BytesText(status.disk_free_bytes), BytesText(status.disk_total_bytes),
-                    status.disk_exhausted ? "writes" : "new values"));
+                    status.disk_exhausted ? "writes" : "new values",
+                    status.change_bytes == 0 ? ""
+                                             : fmt::format("shorten --changes (they take {}), ",
+                                                           BytesText(status.change_bytes))));
   }
   if (!status.slow_reason.empty()) {
     add(Health::kDegraded, " is slow, and gives up its leaders: " + Printable(status.slow_reason));

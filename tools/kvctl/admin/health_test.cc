@@ -63,6 +63,14 @@ TEST_F(HealthTest, ANodeWhoseStoreFailedIsNoPartOfAMajority) {
   EXPECT_THAT(text(), testing::StartsWith("NO MAJORITY"));
 }
 
+TEST_F(HealthTest, ExhaustedDisksAreNoLostMajority) {
+  answers_.statuses[1].node.disk_exhausted = true;
+  EXPECT_EQ(health(), Health::kDegraded);
+  answers_.statuses[2].node.disk_exhausted = true;
+  EXPECT_EQ(health(), Health::kUnavailable);
+  EXPECT_THAT(text(), testing::StartsWith("NO DISK SPACE for any write to 1 partition"));
+}
+
 TEST_F(HealthTest, AFillingDiskIsReportedAndThenDegradesTheCluster) {
   client::NodeStatus& node = answers_.statuses[1].node;
   node.disk_total_bytes = uint64_t{100} << 30;

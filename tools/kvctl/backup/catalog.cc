@@ -123,6 +123,12 @@ absl::StatusOr<Snapshot> FindSnapshot(FileStore& store, const std::vector<Backup
 absl::Status AddEarlierFiles(FileStore& store, const std::vector<Backup>& backups,
                              Snapshot* snapshot) {
   auto& keyspaces = *snapshot->manifest.mutable_keyspaces();
+  const auto note_size = [snapshot](const SavedKeyspace& saved) {
+    for (const SavedFile& file : saved.files()) {
+      snapshot->full_copy_bytes[saved.name()] += saved.full() ? file.bytes() : 0;
+    }
+  };
+  std::ranges::for_each(keyspaces, note_size);
   std::string name = snapshot->name;
   for (std::string previous = snapshot->manifest.previous();
        !std::ranges::all_of(keyspaces, &SavedKeyspace::full);) {
@@ -144,6 +150,7 @@ absl::Status AddEarlierFiles(FileStore& store, const std::vector<Backup>& backup
       std::rotate(files.pointer_begin(), files.pointer_end() - before->files_size(),
                   files.pointer_end());
       keyspace.set_full(before->full());
+      note_size(*before);
     }
     name = std::exchange(previous, earlier->previous());
   }

@@ -2,6 +2,7 @@
 #ifndef TOOLS_KVCTL_BACKUP_CATALOG_H_
 #define TOOLS_KVCTL_BACKUP_CATALOG_H_
 
+#include <map>
 #include <string>
 #include <vector>
 
@@ -28,6 +29,8 @@ struct Snapshot {
   std::string backup;
   std::string name;  // of its manifest
   Manifest manifest;
+  // AddEarlierFiles sets this: by keyspace, the size of the files of its full copy.
+  std::map<std::string, uint64_t> full_copy_bytes{};
 };
 
 // Returns the backups in the order in which they began, or just the one named `only`.

@@ -31,6 +31,14 @@ kv::v1::KeyspacePolicy Reshaped(kv::v1::KeyspacePolicy policy, const NewShape& s
   return policy;
 }
 
+// Older nodes refuse a request that names a size on disk.
+bool AllCheckDisks(const kv::v1::GetClusterStateResponse& cluster) {
+  constexpr uint32_t kDisksCheckedFrom = 22;
+  return std::ranges::all_of(cluster.nodes(), [](const kv::v1::Node& node) {
+    return node.removed() || node.feature_level() >= kDisksCheckedFrom;
+  });
+}
+
 // Names the records, and the command that chose them.
 std::string SourceOf(const std::string& backup, const std::string& manifest,
                      const RestoreOptions& options) {
@@ -96,6 +104,11 @@ absl::StatusOr<BeginRestoreRequest> RequestFor(const Snapshot& snapshot, const S
   *request.mutable_policy() = Reshaped(saved.policy(), options.shape);
   request.set_source(SourceOf(snapshot.backup, snapshot.name, options));
   request.set_bytes(saved.copied_bytes());
+  if (const auto files = snapshot.full_copy_bytes.find(saved.name());
+      files != snapshot.full_copy_bytes.end() && !options.shape.skips_disk_check &&
+      AllCheckDisks(cluster)) {
+    request.set_disk_bytes(std::min(files->second, saved.copied_bytes()));
+  }
   const bool is_foreign = cluster.cluster_id() != snapshot.manifest.cluster_id();
   request.set_source_era(std::max(options.era_above, is_foreign ? snapshot.manifest.era() : 0));
   const auto nodes = std::ranges::count(cluster.nodes(), false, &kv::v1::Node::drained);
@@ -138,12 +151,33 @@ absl::Status LoadFiles(ClusterLink* link, FileStore* store, const std::string& b
   return status.ok() ? loader->Flush() : status;
 }
 
-absl::Status LoadAndShow(ClusterLink* link, FileStore* store, const Snapshot& snapshot,
+void PurgeHidden(ClusterLink* link, const std::string& name, uint64_t keyspace_id) {
+  kv::v1::PurgeKeyspaceRequest purge;
+  purge.set_name(fmt::format("{}~{}", name, keyspace_id));
+  link->Call(std::move(purge)).IgnoreError();
+}
+
+// Discards the keyspaces that this run has begun, but not those that it would have continued.
+void PurgeNew(ClusterLink* link, const kv::v1::GetClusterStateResponse& before,
+              const kv::v1::FinishRestoreRequest& begun) {
+  for (int i = 0; i < begun.names_size(); ++i) {
+    if (std::ranges::count(before.keyspaces(), begun.keyspace_ids(i),
+                           &kv::v1::Keyspace::keyspace_id) == 0) {
+      PurgeHidden(link, begun.names(i), begun.keyspace_ids(i));
+    }
+  }
+}
+
+absl::Status LoadAndShow(ClusterLink* link, FileStore* store,
+                         const kv::v1::GetClusterStateResponse& before, const Snapshot& snapshot,
                          const std::vector<BeginRestoreRequest>& requests) {
   kv::v1::FinishRestoreRequest finish;
   RestoreProgress progress;
   for (const BeginRestoreRequest& request : requests) {
     const auto begun = link->Call(request);
+    if (absl::IsInvalidArgument(begun.status())) {  // each fits the disks, but not all do
+      PurgeNew(link, before, finish);
+    }
     if (!begun.ok()) {
       return begun.status();
     }
@@ -223,7 +257,8 @@ absl::StatusOr<Snapshot> Restore(ClusterLink* link, FileStore* store,
     requests.push_back(*std::move(request));
   }
   if (!options.dry_run) {
-    if (absl::Status status = LoadAndShow(link, store, *snapshot, requests); !status.ok()) {
+    if (absl::Status status = LoadAndShow(link, store, *cluster, *snapshot, requests);
+        !status.ok()) {
       return status;
     }
   }
@@ -258,6 +293,10 @@ absl::StatusOr<SavedKeyspace> Clone(ClusterLink* link, const std::string& from,
   request.set_name(to);
   *request.mutable_policy() = copy.policy();
   request.set_source(fmt::format("clone-{:016x} {}", job_id, from));
+  if (const auto cluster = link->Call(kv::v1::GetClusterStateRequest());
+      cluster.ok() && !shape.skips_disk_check && AllCheckDisks(*cluster)) {
+    request.set_clone_of(from);
+  }
   const auto begun = link->Call(std::move(request));
   status = begun.status();
   if (begun.ok()) {
@@ -276,9 +315,7 @@ absl::StatusOr<SavedKeyspace> Clone(ClusterLink* link, const std::string& from,
       failed == nullptr || !IsTransient(failed->reason)) {
     reader.Register({}, /*end=*/true).IgnoreError();
     if (begun.ok() && !status.ok()) {
-      kv::v1::PurgeKeyspaceRequest purge;
-      purge.set_name(fmt::format("{}~{}", to, begun->keyspace_id()));
-      link->Call(std::move(purge)).IgnoreError();
+      PurgeHidden(link, to, begun->keyspace_id());
     }
   }
   return status.ok() ? absl::StatusOr<SavedKeyspace>(std::move(copy)) : status;

@@ -14,6 +14,7 @@ namespace quorate::kvctl {
 struct NewShape {
   uint32_t partitions = 0;
   uint32_t replicas = 0;
+  bool skips_disk_check = false;
 };
 
 struct RestoreOptions {

@@ -180,6 +180,8 @@ void AddShapeFlags(Command& command, NewShape& shape) {
   command.Flag("--replicas", &shape.replicas, "copies of each key; default: as the source")
       .NoEnvironment()
       .Range(1, 7);
+  command.Flag("--no-disk-check", &shape.skips_disk_check, "begin even if it seems not to fit")
+      .NoEnvironment();
 }
 
 }  // namespace
