@@ -84,6 +84,7 @@ class FaultDraw {
       case FaultKind::kResume:
       // Of many, one may come to something.
       case FaultKind::kLieSync:
+      case FaultKind::kCorrupt:
       case FaultKind::kCorruptEach:
         return false;
       case FaultKind::kLink:

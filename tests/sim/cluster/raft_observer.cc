@@ -6,6 +6,7 @@
 #include <string_view>
 
 #include "raft/raft_core.h"
+#include "server/cluster/state/state_lookup.h"
 #include "server/replication/applying/replica_state.h"
 #include "server/replication/raft_groups/raft_codec.h"
 
@@ -325,10 +326,22 @@ void RaftObserver::CheckGroup(Group* group) {
   TakeViolations(group);
 }
 
+bool RaftObserver::LeaseMayFail(GroupId group) const {
+  const auto view = cluster_->NewestView();
+  if (!has_unbounded_drift_ || group.IsZero() || view == nullptr) {
+    return false;
+  }
+  const kv::v1::Keyspace* const keyspace = FindGroupPlace(view->state(), group.value()).keyspace;
+  return keyspace == nullptr || keyspace->policy().lease() != kv::v1::LEASE_USE_OFF;
+}
+
 void RaftObserver::TakeViolations(Group* group) {
   const auto& found = group->invariants->violations();
   for (; group->reported < found.size(); ++group->reported) {
-    violations_.push_back(fmt::format("group {}: {}", group->id.value(), found[group->reported]));
+    const std::string& violation = found[group->reported];
+    if (!violation.starts_with("lease_") || !LeaseMayFail(group->id)) {
+      violations_.push_back(fmt::format("group {}: {}", group->id.value(), violation));
+    }
   }
 }
 

@@ -35,6 +35,9 @@ class RaftObserver {
   void AfterEvent();
   // Steps that end a transaction are exempt from the limit on open writes.
   void ExpectTransactions() { has_transactions_ = true; }
+  // Clocks will drift further than leases allow. A keyspace that has them on is then promised none
+  // of their guarantees.
+  void ExpectUnboundedDrift() { has_unbounded_drift_ = true; }
   [[nodiscard]] const std::vector<std::string>& violations() const { return violations_; }
   [[nodiscard]] uint64_t elections() const { return elections_; }
   [[nodiscard]] uint64_t committed_entries() const;
@@ -107,6 +110,7 @@ class RaftObserver {
   void CheckGroup(Group* group);
   void CheckBounds(uint32_t machine);
   void TakeViolations(Group* group);
+  [[nodiscard]] bool LeaseMayFail(GroupId group) const;
 
   SimCluster* const cluster_;
   std::map<GroupId, Group> groups_;
@@ -116,6 +120,7 @@ class RaftObserver {
   std::vector<Group*> changed_;
   uint64_t lives_ = 0;  // SimCluster::lives at the last look at all
   bool has_transactions_ = false;
+  bool has_unbounded_drift_ = false;
   std::vector<std::string> violations_;
   uint64_t messages_checked_ = 0;
   uint64_t states_checked_ = 0;

@@ -244,6 +244,10 @@ class Runner {
   void FaultyPart() {
     trace_.Begin();
     repair_.Begin();
+    if (plan_.knobs.lease == 0 &&
+        std::ranges::count(plan_.faults, FaultKind::kRate, &Fault::kind) > 0) {
+      observer_.ExpectUnboundedDrift();
+    }
     const WorkloadContext context = Context();
     for (const Operation& operation : plan_.operations) {
       std::unique_ptr<Workload>& workload = workloads_[operation.workload];
@@ -428,8 +432,10 @@ class Runner {
     uint64_t reads = 0;
     uint64_t writes = 0;
     std::map<std::string, uint64_t> planned;
+    std::map<std::string, uint64_t> may_write;  // an operator mostly looks
     for (const Operation& operation : plan_.operations) {
       ++planned[operation.workload];
+      may_write[operation.workload] += operation.words.front() == "look" ? 0 : 1;
     }
     for (const auto& [name, workload] : workloads_) {
       const Tally& tally = workload->tally();
@@ -437,7 +443,8 @@ class Runner {
       writes += tally.writes_ok;
       const uint64_t least = std::max<uint64_t>(planned[name] / kPlannedPerOkMin, 1);
       Demand("reads that were ok in " + name, tally.reads_ok, least);
-      Demand("writes that were ok in " + name, tally.writes_ok, least);
+      Demand("writes that were ok in " + name, tally.writes_ok,
+             std::max<uint64_t>(may_write[name] / kPlannedPerOkMin, 1));
     }
     Demand("virtual seconds", plan_.knobs.seconds, kSecondsMin);
     const uint64_t all = plan_.operations.size();
