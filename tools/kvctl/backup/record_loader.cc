@@ -11,6 +11,10 @@ namespace {
 
 // The memory of a record beside its key and values.
 constexpr size_t kLoadOverheadBytes = 192;
+// A small disk has no room for a large write long before it is low. So calls grow with what the
+// disks have shown that they hold.
+constexpr uint64_t kFirstLoadBytes = uint64_t{256} << 10;
+constexpr uint64_t kLoadedBytesPerLoad = 128;
 
 // Turns the group time at which the record expires into the time that it has left.
 void CountExpiryFrom(uint64_t now_us, kv::v1::StoredRecord* record) {
@@ -58,7 +62,9 @@ absl::Status RecordLoader::Add(const SavedKeyspace& source, kv::v1::StoredRecord
   partition.bytes += bytes;
   gathered_bytes_ += bytes;
   unflushed_bytes_ += bytes;
-  if (partition.bytes >= link_->bytes_per_call()) {
+  added_bytes_ += bytes;
+  const uint64_t fitting = std::max(kFirstLoadBytes, added_bytes_ / kLoadedBytesPerLoad);
+  if (partition.bytes >= std::min<uint64_t>(fitting, link_->bytes_per_call())) {
     return Send(index, number_);
   }
   if (unflushed_bytes_ >= kFlushEveryBytes) {

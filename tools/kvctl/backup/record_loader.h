@@ -59,6 +59,7 @@ class RecordLoader {
   uint64_t number_ = 0;  // of the last record
   size_t gathered_bytes_ = 0;
   size_t sending_bytes_ = 0;
+  uint64_t added_bytes_ = 0;
   uint64_t unflushed_bytes_ = 0;
   CallGroup loads_;
 };
