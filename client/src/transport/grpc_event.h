@@ -3,9 +3,9 @@
 
 #include <grpcpp/completion_queue.h>
 
-#include "common/burst.h"
-
 #include <optional>
+
+#include "common/burst.h"
 
 namespace quorate::client {
 

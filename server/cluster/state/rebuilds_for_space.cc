@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <optional>
+#include <string>
 
 #include "fmt/format.h"
 #include "server/cluster/state/cluster_state.h"
@@ -41,6 +42,13 @@ std::optional<int64_t> GrowthOf(const ReplicaRef& replica, const PartitionPlacem
   return static_cast<int64_t>(least - nodes.BytesOf(replica).value_or(0));
 }
 
+std::string WhyItWaits(NodeId node, bool has_majority) {
+  return fmt::format(
+      "its replica on node {} needs a snapshot, for which the disk has no room: add disk space{}",
+      node.value(),
+      has_majority ? " or a node, or delete data" : ", or bring back the other replicas");
+}
+
 internal::v1::BeginMove RebuildInPlace(const PartitionPlacement& placement, NodeId node) {
   internal::v1::BeginMove begin;
   begin.set_group_id(placement.group_id());
@@ -77,7 +85,9 @@ std::vector<RebuildForSpace> RebuildsForSpace(const internal::v1::ClusterState& 
         }
         continue;
       }
-      lacking.push_back({.keyspace = &keyspace, .placement = &placement});
+      lacking.push_back({.keyspace = &keyspace,
+                         .placement = &placement,
+                         .rebuild = {.why_not = WhyItWaits(node, growth.has_value())}});
       room -= growth.value_or(0);
       if (growth && !moves && nodes.BytesOf(*replica) > uint64_t{kEmptyReplicaBytes} &&
           (!best || *growth < best->first)) {
@@ -86,14 +96,8 @@ std::vector<RebuildForSpace> RebuildsForSpace(const internal::v1::ClusterState& 
     }
   }
   if (best && room >= 0 && FeatureLevelIn(state) >= kDiscardsFrom) {
-    best->second.rebuild.begin = RebuildInPlace(*best->second.placement, node);
+    best->second.rebuild = {.begin = RebuildInPlace(*best->second.placement, node)};
     return {best->second};
-  }
-  for (RebuildForSpace& each : lacking) {
-    each.rebuild.why_not = fmt::format(
-        "its replica on node {} needs a snapshot, for which the disk has no room: add disk space "
-        "or a node, or delete data",
-        node.value());
   }
   return lacking;
 }

@@ -70,6 +70,11 @@ void SurveyBlocked(const Keyspace* keyspace, const PartitionPlacement& placement
   }
   if (survey->blocked.size() < kBlockedTasksMax) {
     survey->blocked.push_back({.group_id = placement.group_id(), .partition = blocked});
+    for (const kv::v1::ReplicaRef& replica : placement.replicas()) {
+      if (nodes.ObservationOf(replica).without_room.contains(replica.incarnation())) {
+        survey->blocked.back().without_room.push_back(replica.node_id());
+      }
+    }
   } else {
     ++survey->blocked_unlisted;
   }
@@ -294,6 +299,7 @@ OpenTask TaskOfBlocked(const TaskSurvey::Blocked& blocked) {
     open.task.set_keyspace(blocked.partition.keyspace);
     open.task.set_partition(blocked.partition.partition);
   }
+  open.task.mutable_to_nodes()->Assign(blocked.without_room.begin(), blocked.without_room.end());
   open.task.set_waits_for(blocked.partition.why);
   open.task.set_stuck(true);
   return open;

@@ -33,6 +33,7 @@ struct TaskSurvey {
   struct Blocked {
     uint64_t group_id = 0;
     BlockedPartition partition{};
+    std::vector<uint64_t> without_room{};  // the nodes whose replicas have no room for a snapshot
   };
 
   std::vector<GroupPlace> moves{};   // unfinished moves, except the meta group's

@@ -131,6 +131,11 @@ TEST_P(SnapshotWithoutRoomTest, TheReplicaIsRebuiltInPlaceOfItsOldData) {
   WriteKeys("config", 64, value);
   scheduler_.RunFor(40 * kSecond);
   StartAll();
+  scheduler_.RunFor(4 * kSecond);
+  cluster_.Crash(1, CrashKind::kProcess);
+  scheduler_.RunFor(30 * kSecond);
+  EXPECT_THAT(HealthText(), ::testing::HasSubstr("NO DISK SPACE for any write to 1 partition"));
+  StartAll();
   scheduler_.RunFor(40 * kSecond);
   cluster_.Crash(1, CrashKind::kProcess);
   WriteKeys("config", 1, value);

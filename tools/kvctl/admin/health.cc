@@ -42,6 +42,12 @@ class Holdings {
         }
       }
     }
+    for (const client::KeyspaceInfo& keyspace : answers.state.keyspaces) {
+      if (keyspace.policy.replication == client::Replication::kRaft) {
+        NoteRebuilt(keyspace);
+        NoteWithoutRoom(keyspace);
+      }
+    }
   }
 
   [[nodiscard]] size_t SoundOf(const client::Partition& partition, bool needs_room) const {
@@ -49,7 +55,9 @@ class Holdings {
         std::count_if(partition.replicas.begin(), partition.replicas.end(), [&](auto replica) {
           const client::NodeStatus* status = answers_.StatusOf(replica.node_id);
           return status != nullptr && !status->store_failed &&
-                 !(needs_room && status->disk_exhausted) && !unsound_.contains(replica.incarnation);
+                 !(needs_room && (status->disk_exhausted ||
+                                  without_room_.contains({partition.group_id, replica.node_id}))) &&
+                 !unsound_.contains(replica.incarnation);
         }));
   }
 
@@ -64,9 +72,34 @@ class Holdings {
   }
 
  private:
+  // A replica stops when its rebuild begins.
+  void NoteRebuilt(const client::KeyspaceInfo& keyspace) {
+    for (const client::Partition& partition : keyspace.partitions) {
+      for (const client::ReplicaRef& coming : partition.coming) {
+        const auto old =
+            std::ranges::find(partition.replicas, coming.node_id, &client::ReplicaRef::node_id);
+        if (old != partition.replicas.end() && old->incarnation != coming.incarnation) {
+          unsound_.insert(old->incarnation);
+        }
+      }
+    }
+  }
+  void NoteWithoutRoom(const client::KeyspaceInfo& keyspace) {
+    for (const client::ClusterTask& task : answers_.tasks) {
+      const uint32_t partition = task.partition.value_or(UINT32_MAX);
+      if (task.kind == client::ClusterTaskKind::kHeldUp && task.keyspace == keyspace.name &&
+          partition < keyspace.partitions.size()) {
+        for (const uint64_t node : task.to_nodes) {
+          without_room_.emplace(keyspace.partitions[partition].group_id, node);
+        }
+      }
+    }
+  }
+
   const NodeStatuses& answers_;
-  std::set<uint64_t> unsound_;  // incarnations
-  std::set<uint64_t> led_;      // groups
+  std::set<std::pair<uint64_t /*group*/, uint64_t /*node*/>> without_room_;  // for a snapshot
+  std::set<uint64_t> unsound_;                                               // incarnations
+  std::set<uint64_t> led_;                                                   // groups
 };
 
 // The worst first.
@@ -190,17 +223,29 @@ bool IsNeeded(const NodeStatuses& answers, const client::Node& node) {
                            ReplicasAt(answers.state, node.id) > 0);
 }
 
+std::string WaysToMakeRoom(const client::NodeStatus& status) {
+  const uint64_t used =
+      status.disk_total_bytes - std::min(status.disk_total_bytes, status.disk_free_bytes);
+  std::string text = "Drop and purge a keyspace, ";
+  if (!status.disk_exhausted) {
+    text += "delete keys, ";
+    text += status.change_bytes > used / 100
+                ? fmt::format("shorten --changes (they take {}), ", BytesText(status.change_bytes))
+                : "";
+  }
+  if (status.disk_bytes < used / 2) {
+    text += fmt::format("delete other files (they take {}), ", BytesText(used - status.disk_bytes));
+  }
+  return text + "or add nodes or disk space";
+}
+
 void AddLoadFindings(const client::Node& node, const client::NodeStatus& status,
                      absl::FunctionRef<void(Health, const std::string&)> add) {
   if (status.disk_full) {
     add(Health::kDegraded,
-        fmt::format(": its DISK IS FULL, with {} of {} free, and takes no {}. Delete keys, drop "
-                    "and purge a keyspace, {}or add nodes or disk space",
+        fmt::format(": its DISK IS FULL, with {} of {} free, and takes no {}. {}",
                     BytesText(status.disk_free_bytes), BytesText(status.disk_total_bytes),
-                    status.disk_exhausted ? "writes" : "new values",
-                    status.change_bytes == 0 ? ""
-                                             : fmt::format("shorten --changes (they take {}), ",
-                                                           BytesText(status.change_bytes))));
+                    status.disk_exhausted ? "writes" : "new values", WaysToMakeRoom(status)));
   }
   if (!status.slow_reason.empty()) {
     add(Health::kDegraded, " is slow, and gives up its leaders: " + Printable(status.slow_reason));

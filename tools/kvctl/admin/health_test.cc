@@ -71,6 +71,16 @@ TEST_F(HealthTest, ExhaustedDisksAreNoLostMajority) {
   EXPECT_THAT(text(), testing::StartsWith("NO DISK SPACE for any write to 1 partition"));
 }
 
+TEST_F(HealthTest, AReplicaThatAwaitsItsCopyIsNoPartOfAMajority) {
+  answers_.state.keyspaces[0].partitions[0].coming = {{.node_id = 3, .incarnation = 4}};
+  EXPECT_THAT(text(), HasSubstr("1 partition short of replicas"));
+  answers_.tasks.push_back({.kind = client::ClusterTaskKind::kHeldUp,
+                            .keyspace = "orders",
+                            .partition = 0,
+                            .to_nodes = {2}});
+  EXPECT_THAT(text(), testing::StartsWith("NO DISK SPACE"));
+}
+
 TEST_F(HealthTest, AFillingDiskIsReportedAndThenDegradesTheCluster) {
   client::NodeStatus& node = answers_.statuses[1].node;
   node.disk_total_bytes = uint64_t{100} << 30;
