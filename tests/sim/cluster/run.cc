@@ -15,6 +15,7 @@
 #include "tests/sim/cluster/node_repair.h"
 #include "tests/sim/cluster/plan_words.h"
 #include "tests/sim/cluster/raft_observer.h"
+#include "tests/sim/cluster/run_floors.h"
 #include "tests/sim/workloads/workload.h"
 
 namespace quorate::sim {
@@ -24,18 +25,6 @@ using std::chrono::milliseconds;
 using std::chrono::seconds;
 
 constexpr char kKeyspace[] = "registers";
-// What a run must have seen to count. Reads and writes apart: a store that refuses every write
-// still reads well.
-constexpr uint64_t kSecondsMin = 60;
-constexpr uint64_t kOkMin = 2000;
-constexpr uint64_t kOkOfEachMin = 500;
-// Of a run with few operations, as of one workload alone, a third and an eighth of them are enough.
-constexpr uint64_t kPlannedPerOkOfAll = 3;
-constexpr uint64_t kPlannedPerOkOfEach = 8;
-constexpr uint64_t kFaultsMin = 5;
-// One read and one write for so many operations that a workload was to do, each workload by itself:
-// a store that refuses all transactions still takes single writes.
-constexpr uint64_t kPlannedPerOkMin = 50;
 
 // The phases of a run, in order.
 class Runner {
@@ -330,7 +319,17 @@ class Runner {
     AdviceFollower follower(&terminal_, &cluster_,
                             {.trace = [this](const std::string& line) { trace_.Note(line); }});
     const auto is_idle = [this] { return AllIdle(); };
-    while (!RunUntil(is_idle, seconds(10)) && Fine() && scheduler_.Now() < idle_at + seconds(60)) {
+    const auto sent = [this] { return cluster_.Sum("quorate_snapshot_sent_bytes_total"); };
+    const auto sent_before = sent();
+    // A drawn rate limit may hold snapshots back. The cap catches one that is sent for ever.
+    const auto throttled = [&] {
+      const uint64_t rate = plan_.knobs.snapshot_rate;
+      const auto bytes = static_cast<uint64_t>(std::max(sent(), sent_before) - sent_before);
+      return seconds(rate == 0 ? 0 : std::min<uint64_t>(bytes / rate, 120));
+    };
+    while (!RunUntil(is_idle, seconds(10)) && Fine() &&
+           scheduler_.Now() < idle_at + seconds(60) + throttled()) {
+      trace_.Note(fmt::format("the rate limit has cost snapshots {} s", throttled().count()));
       follower.LookAndAct().IgnoreError();  // a copy may wait for the clocks to be set
     }
     if (!AllIdle() && Fine()) {
@@ -417,42 +416,11 @@ class Runner {
       Fail("positions: " + positions.explanation);
     }
     if (options_.floors && Fine()) {
-      DemandEnough();
+      for (const std::string& shortfall :
+           ShortfallsOf(plan_, workloads_, cluster_.counts().Total())) {
+        Fail(shortfall);
+      }
     }
-  }
-
-  void Demand(std::string_view what, uint64_t seen, uint64_t least) {
-    if (seen >= least) {
-      return;
-    }
-    Fail(fmt::format("too little happened to show anything: {} {}, {} needed", seen, what, least));
-  }
-
-  void DemandEnough() {
-    uint64_t reads = 0;
-    uint64_t writes = 0;
-    std::map<std::string, uint64_t> planned;
-    std::map<std::string, uint64_t> may_write;  // an operator mostly looks
-    for (const Operation& operation : plan_.operations) {
-      ++planned[operation.workload];
-      may_write[operation.workload] += operation.words.front() == "look" ? 0 : 1;
-    }
-    for (const auto& [name, workload] : workloads_) {
-      const Tally& tally = workload->tally();
-      reads += tally.reads_ok;
-      writes += tally.writes_ok;
-      const uint64_t least = std::max<uint64_t>(planned[name] / kPlannedPerOkMin, 1);
-      Demand("reads that were ok in " + name, tally.reads_ok, least);
-      Demand("writes that were ok in " + name, tally.writes_ok,
-             std::max<uint64_t>(may_write[name] / kPlannedPerOkMin, 1));
-    }
-    Demand("virtual seconds", plan_.knobs.seconds, kSecondsMin);
-    const uint64_t all = plan_.operations.size();
-    const uint64_t of_each = std::min(kOkOfEachMin, all / kPlannedPerOkOfEach);
-    Demand("operations that were ok", reads + writes, std::min(kOkMin, all / kPlannedPerOkOfAll));
-    Demand("reads that were ok", reads, of_each);
-    Demand("writes that were ok", writes, of_each);
-    Demand("faults", cluster_.counts().Total(), kFaultsMin);
   }
 
   void CountWork() {
