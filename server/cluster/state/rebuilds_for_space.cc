@@ -1,6 +1,7 @@
 #include "server/cluster/state/rebuilds_for_space.h"
 
 #include <algorithm>
+#include <functional>
 #include <optional>
 #include <string>
 
@@ -8,6 +9,7 @@
 #include "server/cluster/state/cluster_state.h"
 #include "server/cluster/state/cluster_state_moves.h"
 #include "server/cluster/state/disk_capacities.h"
+#include "server/cluster/state/keyspace_policy.h"
 #include "server/cluster/state/state_lookup.h"
 #include "server/replication/feature_level.h"
 
@@ -22,24 +24,24 @@ bool LacksRoom(const ReplicaRef& replica, const NodeConditions& nodes) {
 }
 
 // Returns by how much a snapshot would enlarge the replica, or nothing if the others are no healthy
-// majority. The smallest of them holds the least deleted data.
+// majority. The smallest of the largest majority holds little deleted data, and is unlikely to lag.
 std::optional<int64_t> GrowthOf(const ReplicaRef& replica, const PartitionPlacement& placement,
                                 const NodeConditions& nodes) {
-  int healthy = 0;
-  uint64_t least = UINT64_MAX;
+  std::vector<uint64_t> sizes;
   for (const ReplicaRef& other : placement.replicas()) {
     const std::optional<uint64_t> bytes = nodes.BytesOf(other);
     if (other.node_id() != replica.node_id() && bytes && nodes.IsSound(other) &&
         !LacksRoom(other, nodes) &&
         nodes.ObservationOf(other).disk.state.level != DiskLevel::kExhausted) {
-      ++healthy;
-      least = std::min(least, *bytes);
+      sizes.push_back(*bytes);
     }
   }
-  if (2 * healthy <= placement.replicas_size()) {
+  const auto half = static_cast<size_t>(placement.replicas_size() / 2);
+  if (sizes.size() <= half) {
     return std::nullopt;
   }
-  return static_cast<int64_t>(least - nodes.BytesOf(replica).value_or(0));
+  std::ranges::sort(sizes, std::greater());
+  return static_cast<int64_t>(sizes[half] - nodes.BytesOf(replica).value_or(0));
 }
 
 std::string WhyItWaits(NodeId node, bool has_majority) {
@@ -89,7 +91,11 @@ std::vector<RebuildForSpace> RebuildsForSpace(const internal::v1::ClusterState& 
                          .placement = &placement,
                          .rebuild = {.why_not = WhyItWaits(node, growth.has_value())}});
       room -= growth.value_or(0);
-      if (growth && !moves && nodes.BytesOf(*replica) > uint64_t{kEmptyReplicaBytes} &&
+      // Without fsync, one power loss would leave the others with no majority, for good.
+      const bool is_buffered =
+          IsBuffered(keyspace.policy()) || IsBuffered(keyspace.change().from());
+      if (growth && !moves && !is_buffered &&
+          nodes.BytesOf(*replica) > uint64_t{kEmptyReplicaBytes} &&
           (!best || *growth < best->first)) {
         best = {*growth, lacking.back()};
       }

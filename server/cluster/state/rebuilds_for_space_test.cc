@@ -71,6 +71,11 @@ TEST_F(RebuildsForSpaceTest, NothingIsDeletedWithoutAHealthyMajority) {
   EXPECT_THAT(BeginRebuilds(), ::testing::IsEmpty());
 }
 
+TEST_F(RebuildsForSpaceTest, NothingIsDeletedWhereTheOthersMayLoseWrites) {
+  state_.mutable_keyspaces(0)->mutable_policy()->set_durability(kv::v1::DURABILITY_BUFFERED);
+  EXPECT_THAT(BeginRebuilds(), ::testing::IsEmpty());
+}
+
 TEST_F(RebuildsForSpaceTest, NothingIsDeletedOnADiskThatIsTooSmallAnyway) {
   SetSizes(1, 50, 45);
   SetSizes(2, 50, 45);

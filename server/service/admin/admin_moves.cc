@@ -99,7 +99,8 @@ absl::StatusOr<std::optional<ClusterCommand>> PlanRecovery(
                         "must be true: writes that only the other replicas have will be lost");
   }
   const auto holds = [&asked](const ReplicaRef& replica) {
-    return replica.node_id() == asked.from_node() && replica.incarnation() == asked.incarnation();
+    return replica.node_id() == asked.from_node() && replica.incarnation() == asked.incarnation() &&
+           !replica.discarded();
   };
   if (std::none_of(placement.replicas().begin(), placement.replicas().end(), holds) &&
       std::none_of(placement.coming().begin(), placement.coming().end(), holds)) {
