@@ -284,6 +284,8 @@ ReplicaStatus ReplicaOf(const kv::v1::ReplicaStatus& replica) {
   out.voters_outgoing.assign(replica.voters_outgoing().begin(), replica.voters_outgoing().end());
   out.learners.assign(replica.learners().begin(), replica.learners().end());
   out.returning = replica.returning();
+  out.awaiting_snapshot.assign(replica.awaiting_snapshot().begin(),
+                               replica.awaiting_snapshot().end());
   out.last_term = replica.last_term();
   if (replica.has_size()) {
     out.size = ReplicaSize{.keys = replica.size().keys(),

@@ -257,6 +257,8 @@ struct ReplicaStatus {
   uint64_t last_term = 0;
   // Filled by Client::ReplicaSizesAsync. Unset if unreadable, or if the node is too old to say.
   std::optional<ReplicaSize> size{};
+  // From a leader: the incarnations that can take no writes until they have received a snapshot.
+  std::vector<uint64_t> awaiting_snapshot{};
 };
 
 struct PartitionMove {

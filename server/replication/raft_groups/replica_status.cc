@@ -29,6 +29,13 @@ kv::v1::ReplicaStatus DescribeReplica(const ReplicaSpec& spec, const raft::RaftS
   for (const ReplicaId learner : raft.configuration.learners) {
     status.add_learners(learner.value());
   }
+  for (const raft::FollowerProgress& follower : raft.followers) {
+    // Between two attempts at a snapshot, the leader probes at the start of its log.
+    if (follower.awaits_snapshot ||
+        (follower.match < raft.compacted_index && follower.next <= raft.compacted_index.Next())) {
+      status.add_awaiting_snapshot(follower.replica.value());
+    }
+  }
   return status;
 }
 

@@ -39,6 +39,8 @@ class Holdings {
           unsound_.insert(replica.incarnation);
         } else if (replica.role == client::ReplicaRole::kLeader) {
           led_.insert(replica.group_id);
+          awaiting_snapshot_.insert(replica.awaiting_snapshot.begin(),
+                                    replica.awaiting_snapshot.end());
         }
       }
     }
@@ -59,6 +61,12 @@ class Holdings {
                                   without_room_.contains({partition.group_id, replica.node_id}))) &&
                  !unsound_.contains(replica.incarnation);
         }));
+  }
+
+  [[nodiscard]] bool AwaitsSnapshot(const client::Partition& partition) const {
+    return std::ranges::any_of(partition.replicas, [this](auto replica) {
+      return awaiting_snapshot_.contains(replica.incarnation);
+    });
   }
 
   // A node that did not list its replicas may lead.
@@ -99,11 +107,12 @@ class Holdings {
   const NodeStatuses& answers_;
   std::set<std::pair<uint64_t /*group*/, uint64_t /*node*/>> without_room_;  // for a snapshot
   std::set<uint64_t> unsound_;                                               // incarnations
+  std::set<uint64_t> awaiting_snapshot_;                                     // incarnations
   std::set<uint64_t> led_;                                                   // groups
 };
 
 // The worst first.
-enum class Lack : uint8_t { kAll, kMajority, kOwners, kLeader, kRoom, kSome, kNothing };
+enum class Lack : uint8_t { kAll, kMajority, kOwners, kLeader, kRoom, kSome, kSnapshot, kNothing };
 
 Lack LackWith(size_t sound, const client::Policy& policy, const client::Partition& partition,
               const Holdings& holdings) {
@@ -122,7 +131,10 @@ Lack LackWith(size_t sound, const client::Policy& policy, const client::Partitio
                               client::OwnersIn(policy.write_quorum, policy.replicas))) {
     return Lack::kOwners;
   }
-  return sound < policy.replicas ? Lack::kSome : Lack::kNothing;
+  if (sound < policy.replicas) {
+    return Lack::kSome;
+  }
+  return holdings.AwaitsSnapshot(partition) ? Lack::kSnapshot : Lack::kNothing;
 }
 
 // Replicas on exhausted disks still vote and have their data, so they call for no recovery.
@@ -147,6 +159,8 @@ std::string LackText(Lack lack, size_t count) {
       return fmt::format("NO LEADER just now for {}", partitions);
     case Lack::kRoom:
       return fmt::format("NO DISK SPACE for any write to {}", partitions);
+    case Lack::kSnapshot:
+      return fmt::format("a replica waits for a snapshot in {}", partitions);
     case Lack::kSome:
     case Lack::kNothing:
       break;
@@ -171,7 +185,7 @@ void AddPartitionFindings(const NodeStatuses& answers, std::vector<Finding>* fin
   for (const auto& [kind, names] : lacking) {
     const auto [is_hidden, lack] = kind;  // no client misses a hidden one
     findings->push_back(
-        {lack == Lack::kSome || is_hidden ? Health::kDegraded : Health::kUnavailable,
+        {lack >= Lack::kSome || is_hidden ? Health::kDegraded : Health::kUnavailable,
          fmt::format("{}{}: {}", is_hidden ? "in hidden keyspaces, " : "",
                      LackText(lack, names.size()),
                      FirstOf(names, kPartitionsNamed, names.size()))});
