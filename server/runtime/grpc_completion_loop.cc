@@ -13,11 +13,14 @@
 #include "common/check.h"
 #include "common/lent_thread.h"
 #include "server/runtime/grpc_unknown_methods.h"
+#include "server/runtime/spare_pollers.h"
 
 namespace quorate {
 namespace {
 
 constexpr size_t kEventsTogether = 64;
+constexpr size_t kSparePollers = 5;
+constexpr int kSpareWaitMs = 100;
 
 // Measures how long a thread has not slept. gRPC does not tell how long a message lay in its
 // socket, but none has lain there for longer than that.
@@ -121,8 +124,12 @@ GrpcCompletionLoop::GrpcCompletionLoop(std::unique_ptr<grpc::ServerCompletionQue
                                        bool shared, size_t threads, const std::string& name,
                                        const Runtime* runtime)
     : queue_(std::move(queue)), shared_(shared) {
+  if (runtime != nullptr) {
+    spares_ = std::make_unique<SparePollers>(
+        kSparePollers, [this, name, runtime] { Run(name + "_spare", runtime, /*is_spare=*/true); });
+  }
   for (size_t i = 0; i < std::max<size_t>(threads, 1); ++i) {
-    threads_.emplace_back([this, name, runtime] { Run(name, runtime); });
+    threads_.emplace_back([this, name, runtime] { Run(name, runtime, /*is_spare=*/false); });
   }
 }
 
@@ -149,6 +156,9 @@ void GrpcCompletionLoop::Stop() {
   if (threads_.empty()) {
     return;
   }
+  if (spares_ != nullptr) {
+    spares_->Stop();
+  }
   queue_->Shutdown();
   for (std::thread& thread : threads_) {
     thread.join();
@@ -168,18 +178,35 @@ void GrpcCompletionLoop::Stop() {
   joined_.clear();
 }
 
-void GrpcCompletionLoop::Run(const std::string& name, const Runtime* runtime) {
+void GrpcCompletionLoop::Run(const std::string& name, const Runtime* runtime, bool is_spare) {
   pthread_setname_np(pthread_self(), name.substr(0, 15).c_str());
   void* tag = nullptr;
   bool ok = false;
   BusyTime busy(runtime);
-  for (busy.BeforeWait(); queue_->Next(&tag, &ok); busy.BeforeWait()) {
+  std::atomic<uint64_t> unwatched{0};
+  std::atomic<uint64_t>* const count = spares_ == nullptr ? &unwatched : spares_->Watch();
+  const gpr_timespec wait = is_spare ? gpr_time_from_millis(kSpareWaitMs, GPR_TIMESPAN)
+                                     : gpr_inf_future(GPR_CLOCK_REALTIME);
+  while (!is_spare || spares_->needed()) {
+    busy.BeforeWait();
+    const auto status = queue_->AsyncNext(&tag, &ok, wait);
+    if (status == grpc::CompletionQueue::SHUTDOWN) {
+      return;
+    }
     busy.AfterWait();
-    RunPass(tag, ok);
+    if (status == grpc::CompletionQueue::GOT_EVENT) {
+      RunPass(tag, ok, count);
+    }
   }
 }
 
-void GrpcCompletionLoop::RunPass(void* tag, bool ok) {
+void GrpcCompletionLoop::RunPass(void* tag, bool ok, std::atomic<uint64_t>* count) {
+  // Neither what this event begins nor the worker may wait for a thread that reads large messages.
+  if (spares_ != nullptr && spares_->needed()) {
+    static_cast<GrpcTag*>(tag)->Proceed(ok);
+    count->fetch_add(1, std::memory_order_relaxed);
+    return;
+  }
   // Handle all ready events before the visits, so that their tasks run in one turn.
   const LentThread lent;
   // Gives one frame per peer. It holds responses back, so it ends before visits, which may block.
@@ -187,6 +214,7 @@ void GrpcCompletionLoop::RunPass(void* tag, bool ok) {
   size_t events = 0;
   do {
     static_cast<GrpcTag*>(tag)->Proceed(ok);
+    count->fetch_add(1, std::memory_order_relaxed);
   } while (++events < kEventsTogether &&
            queue_->AsyncNext(&tag, &ok, gpr_inf_past(GPR_CLOCK_MONOTONIC)) ==
                grpc::CompletionQueue::GOT_EVENT);

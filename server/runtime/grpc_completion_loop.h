@@ -7,6 +7,7 @@
 #include <grpcpp/server.h>
 #include <grpcpp/server_builder.h>
 
+#include <atomic>
 #include <functional>
 #include <memory>
 #include <string>
@@ -29,6 +30,7 @@ class GrpcTag {
 };
 
 class GrpcWork;
+class SparePollers;
 
 // Owns a completion queue and its threads. One thread is the default, since on few cores a second
 // costs more in hand-offs than it gains. For the same reason a process should use one loop for all
@@ -67,13 +69,15 @@ class GrpcCompletionLoop {
 
   GrpcCompletionLoop(std::unique_ptr<grpc::ServerCompletionQueue> queue, bool shared,
                      size_t threads, const std::string& name, const Runtime* runtime);
-  void Run(const std::string& name, const Runtime* runtime);
-  // Handles this event and others that are ready.
-  void RunPass(void* tag, bool ok);
+  // Polls until the queue is shut down, or a spare poller is no longer needed.
+  void Run(const std::string& name, const Runtime* runtime, bool is_spare);
+  // Handles this event and others that are ready, and counts them.
+  void RunPass(void* tag, bool ok, std::atomic<uint64_t>* count);
 
   std::unique_ptr<grpc::ServerCompletionQueue> queue_;
   const bool shared_;
   std::vector<std::unique_ptr<Joined>> joined_;
+  std::unique_ptr<SparePollers> spares_;  // only with a runtime
   std::vector<std::thread> threads_;
 };
 

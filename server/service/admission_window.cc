@@ -31,6 +31,7 @@ constexpr Duration kPressedFor = milliseconds(2000);
 constexpr Duration kBulkLatencyTarget = milliseconds(200);
 // A request that is some generations old stops counting: it waits for a lock or a lost majority.
 constexpr Duration kGenerationTime = milliseconds(500);
+constexpr size_t kBytesPerGeneration = size_t{2} << 20;  // a larger request takes longer
 constexpr Duration kWaitCheckInterval = milliseconds(20);
 
 // Once the oldest request has waited for half of this, new ones are refused at once.
@@ -103,13 +104,17 @@ bool AdmissionWindow::Fits(const Account& account, size_t cost, MonotonicTime no
 
 AdmissionWindow::Slot AdmissionWindow::Take(const std::shared_ptr<Account>& account, size_t cost,
                                             MonotonicTime now) {
-  account->by_generation[generation_ % account->generations()] += cost;
+  const uint64_t lapses_in =
+      generation_ + (account->kind == Kind::kBulk
+                         ? std::min(4 + (cost / kBytesPerGeneration), kGenerationsMax)
+                         : 2);
+  account->by_generation[lapses_in % kGenerationsMax] += cost;
   account->inflight += cost;
   account->admitted_lately += cost;
   admitted_lately_ += cost;
   Share& share = ShareOf(*account);
   share.peak_bytes = std::max(share.peak_bytes, account->inflight);
-  return {.account = account, .cost = cost, .generation = generation_, .taken = now};
+  return {.account = account, .cost = cost, .lapses_in = lapses_in, .taken = now};
 }
 
 absl::Status AdmissionWindow::Refuse(Account* account, size_t cost, Duration time_left) {
@@ -190,9 +195,9 @@ void AdmissionWindow::Leave(const Slot& slot, bool served) {
   const MonotonicTime now = clock_->Now();
   const MutexLock lock(&mutex_);
   Account& account = *slot.account;
-  if (generation_ - slot.generation < account.generations()) {
+  if (generation_ < slot.lapses_in) {
     account.inflight -= slot.cost;
-    account.by_generation[slot.generation % account.generations()] -= slot.cost;
+    account.by_generation[slot.lapses_in % kGenerationsMax] -= slot.cost;
   }
   if (!account.waiting.empty()) {
     ScheduleStart();
@@ -266,8 +271,7 @@ void AdmissionWindow::NextGeneration() {
     bool is_unused = true;
     for (const std::shared_ptr<Account>& account : each.second) {
       if (account != nullptr) {
-        account->inflight -=
-            std::exchange(account->by_generation[generation % account->generations()], 0);
+        account->inflight -= std::exchange(account->by_generation[generation % kGenerationsMax], 0);
         account->admitted_lately /= 2;
         account->refused_lately /= 2;
         is_unused = is_unused && account->inflight == 0 && account->waiting.empty() &&

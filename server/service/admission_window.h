@@ -53,7 +53,7 @@ class AdmissionWindow {
   struct Slot {
     std::shared_ptr<Account> account;
     size_t cost = 0;
-    uint64_t generation = 0;
+    uint64_t lapses_in = 0;  // the first generation in which it does not count
     MonotonicTime taken;
   };
 
@@ -78,7 +78,7 @@ class AdmissionWindow {
   void Stop();
 
  private:
-  static constexpr size_t kGenerationsMax = 4;
+  static constexpr size_t kGenerationsMax = 12;
 
   struct Waiting {
     size_t cost = 0;
@@ -89,13 +89,10 @@ class AdmissionWindow {
     Callback<Slot> start;
   };
   struct Account {
-    // Returns for how many generations a slot counts.
-    [[nodiscard]] size_t generations() const { return kind == Kind::kBulk ? kGenerationsMax : 2; }
-
     std::string keyspace;
     Kind kind = Kind::kSmall;
-    size_t inflight = 0;  // the sum of `by_generation`
-    std::array<size_t, kGenerationsMax> by_generation{};
+    size_t inflight = 0;                                  // the sum of `by_generation`
+    std::array<size_t, kGenerationsMax> by_generation{};  // by Slot::lapses_in
     std::deque<Waiting> waiting{};
     MonotonicTime rests_until{};  // bulk work pauses if even one request is more than its share
     // The cost of recent requests, which is halved with each generation.

@@ -31,6 +31,7 @@ struct GrpcCallEnvironment {
   Admission* admission;
   PendingWrites* writes;
   ConnectionCorks* corks;
+  Executor* parser = nullptr;  // for large requests; null: the pollers parse them too
 };
 
 // Replies exactly once. If the service drops it, for example because its loops have stopped, the
@@ -75,7 +76,7 @@ class GrpcUnaryCall final : public GrpcIncomingCall, public PendingWrites::Write
   // Waits for one more call of the method.
   static void Accept(const Method* method, const GrpcCallEnvironment& environment) {
     auto* call = new GrpcUnaryCall(method, environment);
-    method->Accept(&call->server_context_, &call->stream_, environment.work, call, &call->request_);
+    method->Accept(&call->server_context_, &call->stream_, environment.work, call, &call->encoded_);
   }
 
   void Reply(absl::StatusOr<Response> answer) {
@@ -95,6 +96,8 @@ class GrpcUnaryCall final : public GrpcIncomingCall, public PendingWrites::Write
   [[nodiscard]] bool writes() const { return method_->writes; }
 
  private:
+  static constexpr size_t kLargeBytes = size_t{2} << 20;
+
   GrpcUnaryCall(const Method* method, const GrpcCallEnvironment& environment)
       : GrpcIncomingCall(method, environment.clock),
         method_(method),
@@ -106,7 +109,7 @@ class GrpcUnaryCall final : public GrpcIncomingCall, public PendingWrites::Write
 
   void Abandon() override { End(); }
   void AcceptNext() override { Accept(method_, environment_); }
-  void ReadRequest() override { stream_.Read(&request_, this); }
+  void ReadRequest() override { stream_.Read(&encoded_, this); }
   void Refuse(const absl::Status& status) override {
     environment_.writes->Begin(this);
     stream_.FinishWithError(ToGrpc(status), this);
@@ -125,14 +128,43 @@ class GrpcUnaryCall final : public GrpcIncomingCall, public PendingWrites::Write
     });
   }
 
+  // Frees the encoded request.
+  [[nodiscard]] bool Parse() {
+    return grpc::SerializationTraits<Request>::Deserialize(&encoded_, &request_).ok();
+  }
+
+  // A large request is parsed only if there is memory for it, and not by a poller.
   void Serve() override {
-    observation_.Begin(method_->metrics, HeaderOf(request_), environment_.clock->Now());
-    if (absl::Status admission = ticket_.Enter(request_.ByteSizeLong(), KeyspaceInHeader(request_));
-        !admission.ok()) {
-      Observe(admission);
-      Refuse(admission);
+    const size_t bytes = encoded_.Length();
+    const bool is_large = bytes >= kLargeBytes && environment_.parser != nullptr;
+    if constexpr (requires { request_.header(); }) {
+      static_assert(Request::kHeaderFieldNumber == 1);
+      if (is_large) {
+        PeekHeader(&encoded_, request_.mutable_header());
+      }
+    }
+    if (!is_large && !Parse()) {
+      Refuse(UnreadableRequest());
       return;
     }
+    observation_.Begin(method_->metrics, HeaderOf(request_), environment_.clock->Now());
+    if (absl::Status admission = ticket_.Enter(bytes, KeyspaceInHeader(request_));
+        !admission.ok()) {
+      Fail(admission);
+    } else if (is_large) {
+      environment_.parser->Post([this] { Parse() ? Dispatch() : Fail(UnreadableRequest()); });
+    } else {
+      Dispatch();
+    }
+  }
+
+  void Fail(const absl::Status& status) {
+    encoded_.Clear();
+    Observe(status);
+    Refuse(status);
+  }
+
+  void Dispatch() {
     CallContext context = MakeCallContext(server_context_, HeaderOf(request_),
                                           method_->default_timeout, *environment_.clock);
     context.trace = observation_.trace();
@@ -162,8 +194,9 @@ class GrpcUnaryCall final : public GrpcIncomingCall, public PendingWrites::Write
 
   const Method* const method_;
   const GrpcCallEnvironment environment_;
+  grpc::ByteBuffer encoded_;
   Request request_;
-  grpc::ServerAsyncReader<Response, Request> stream_;
+  grpc::ServerAsyncReader<Response, grpc::ByteBuffer> stream_;
   RequestObservation observation_;
   AdmissionTicket ticket_;
   // One reference is for the service's use of the request, and one for sending the reply.

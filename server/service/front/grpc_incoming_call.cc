@@ -26,8 +26,7 @@ GrpcService::GrpcService(const google::protobuf::ServiceDescriptor* descriptor,
   }
 }
 
-void GrpcService::RequestUnary(int index, grpc::ServerContext* context,
-                               google::protobuf::Message* request,
+void GrpcService::RequestUnary(int index, grpc::ServerContext* context, grpc::ByteBuffer* request,
                                grpc::internal::ServerAsyncStreamingInterface* stream,
                                GrpcWork* work, GrpcTag* tag) {
   RequestAsyncUnary(index, context, request, stream, work->queue(), work->queue(), tag);
@@ -46,13 +45,30 @@ absl::Status GrpcMethod::Authenticate(const std::shared_ptr<const internal::v1::
   return status;
 }
 
+void PeekHeader(grpc::ByteBuffer* request, kv::v1::RequestHeader* header) {
+  constexpr uint32_t kHeaderTag = 1 << 3 | 2;  // field 1, length-delimited
+  constexpr int kPeekedBytesMax = 64 << 10;
+  grpc::ProtoBufferReader reader(request);
+  google::protobuf::io::CodedInputStream input(&reader);
+  std::string bytes;
+  if (int size = 0; input.ReadTag() == kHeaderTag && input.ReadVarintSizeAsInt(&size) &&
+                    size <= kPeekedBytesMax && input.ReadString(&bytes, size) &&
+                    !header->ParseFromString(bytes)) {
+    header->Clear();
+  }
+}
+
+absl::Status UnreadableRequest() {
+  return absl::InternalError("the request is missing or cannot be parsed");
+}
+
 void GrpcIncomingCall::Proceed(bool ok) {
   if (phase_ == Phase::kAnswering) {
     OnWritten(ok);
     return;
   }
   if (std::exchange(phase_, Phase::kAnswering) == Phase::kReading) {
-    ok ? Serve() : Refuse(absl::InternalError("the request is missing or cannot be parsed"));
+    ok ? Serve() : Refuse(UnreadableRequest());
     return;
   }
   if (!ok) {

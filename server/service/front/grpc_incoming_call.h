@@ -3,9 +3,9 @@
 #define SERVER_SERVICE_FRONT_GRPC_INCOMING_CALL_H_
 
 #include <google/protobuf/descriptor.h>
-#include <google/protobuf/message.h>
 #include <grpcpp/impl/service_type.h>
 #include <grpcpp/server_context.h>
+#include <grpcpp/support/byte_buffer.h>
 
 #include <cstdint>
 #include <deque>
@@ -38,7 +38,7 @@ class GrpcService final : public grpc::Service {
     return !authenticates_first_ && !method.client_streaming() && !method.server_streaming();
   }
   using grpc::Service::RequestAsyncBidiStreaming;
-  void RequestUnary(int index, grpc::ServerContext* context, google::protobuf::Message* request,
+  void RequestUnary(int index, grpc::ServerContext* context, grpc::ByteBuffer* request,
                     grpc::internal::ServerAsyncStreamingInterface* stream, GrpcWork* work,
                     GrpcTag* tag);
 
@@ -59,7 +59,7 @@ struct GrpcMethod {
   // `tag` completes when the headers of the next call have arrived, and if IsUnary its `request`.
   template <class Stream>
   void Accept(grpc::ServerContext* context, Stream* stream, GrpcWork* work, GrpcTag* tag,
-              google::protobuf::Message* request = nullptr) const {
+              grpc::ByteBuffer* request = nullptr) const {
     if (IsUnary()) {
       service->RequestUnary(descriptor->index(), context, request, stream, work, tag);
       return;
@@ -71,6 +71,10 @@ struct GrpcMethod {
   [[nodiscard]] absl::Status Authenticate(const std::shared_ptr<const internal::v1::Caller>& caller,
                                           const Clock& clock) const;
 };
+
+// Reads only the header of an encoded request, if that comes first, as all usual encoders have it.
+void PeekHeader(grpc::ByteBuffer* request, kv::v1::RequestHeader* header);
+[[nodiscard]] absl::Status UnreadableRequest();
 
 // The base of calls with one request. It is the tag of their operations, one at a time, and runs on
 // the loop's threads.

@@ -10,6 +10,7 @@
 #include <tuple>
 #include <type_traits>
 
+#include "common/event_loop.h"
 #include "grpc/health/v1/health.pb.h"
 #include "kv/v1/admin.pb.h"
 #include "kv/v1/key_value.pb.h"
@@ -195,6 +196,7 @@ class GrpcServerImpl final : public GrpcServer {
   GrpcPipelines pipelines_;
   GrpcUnaryMethod<health::HealthCheckRequest, health::HealthCheckResponse> check_;
 
+  EventLoop parser_{"parser", clock_, EventLoop::Kind::kOnDemand};  // it outlasts all calls
   GrpcCallEnvironment environment_{};
   std::unique_ptr<GrpcCompletionLoop> own_loop_;
   std::optional<GrpcWork> work_;
@@ -249,7 +251,7 @@ absl::Status GrpcServerImpl::Listen() {
   if (!server_) {
     return absl::InternalError("gRPC refused the options of its server");
   }
-  environment_ = {clock_, &*work_, &admission_, &writes_, &port_->acceptor().corks()};
+  environment_ = {clock_, &*work_, &admission_, &writes_, &port_->acceptor().corks(), &parser_};
   AddCollectors();
   BindMethods();
   AcceptPipelines();
