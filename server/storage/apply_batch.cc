@@ -15,6 +15,7 @@ namespace quorate {
 namespace {
 
 constexpr size_t kRequestRecordBytes = size_t{16} << 10;
+constexpr size_t kRecordOverheadBytesMax = 256;
 
 // Appends an encoded RequestRows with one row. Concatenated, these parse as a single RequestRows.
 void AppendRow(const internal::v1::RequestRow& row, std::string* to) {
@@ -54,6 +55,11 @@ size_t PutEnvelope(rocksdb::WriteBatch* batch, const rocksdb::Slice& key,
 }  // namespace
 
 ApplyBatch::ApplyBatch() : batch_(std::make_unique<rocksdb::WriteBatch>()) {}
+ApplyBatch::ApplyBatch(std::string buffer)
+    : memtable_buffer_(buffer.size() + kRecordOverheadBytesMax, '\0'),
+      batch_(std::make_unique<rocksdb::WriteBatch>(std::move(buffer))) {
+  batch_->Clear();
+}
 ApplyBatch::~ApplyBatch() = default;
 ApplyBatch::ApplyBatch(ApplyBatch&&) noexcept = default;
 ApplyBatch& ApplyBatch::operator=(ApplyBatch&&) noexcept = default;

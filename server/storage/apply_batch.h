@@ -39,6 +39,9 @@ struct NewValue {
 class ApplyBatch {
  public:
   ApplyBatch();
+  // Creates a batch for a value about as large as `buffer`, whose memory it reuses. It also touches
+  // memory for the memtable, so the thread that writes the batch is spared slow page faults.
+  explicit ApplyBatch(std::string buffer);
   ~ApplyBatch();
   ApplyBatch(ApplyBatch&&) noexcept;
   ApplyBatch& operator=(ApplyBatch&&) noexcept;
@@ -90,6 +93,7 @@ class ApplyBatch {
   void CloseRecord(ReplicaId replica, const OpenRecord& record);
   void CloseRecords();
 
+  std::string memtable_buffer_;
   std::unique_ptr<rocksdb::WriteBatch> batch_;
   absl::btree_map<ReplicaId, OpenRecord> open_records_;
   // Indexes the changed values by record key. It is built lazily, because plain puts never read.

@@ -14,6 +14,7 @@
 #include "server/storage/disk_space.h"
 #include "server/storage/envelope.h"
 #include "server/storage/key_format.h"
+#include "server/storage/memtable.h"
 #include "server/storage/rocks.h"
 #include "server/storage/rocks_metrics.h"
 #include "server/storage/state_row.h"
@@ -249,7 +250,9 @@ absl::Status DataStore::Apply(ApplyBatch& batch) {
     batch.batch_->Delete(key);
   }
   batch.deleted_records_.clear();
+  OfferMemtableBuffer(&batch.memtable_buffer_);
   const rocksdb::Status status = db_->Write(WithoutWal(), batch.batch_.get());
+  OfferMemtableBuffer(nullptr);
   if (!status.ok()) {
     return StatusFromRocks(status, "apply to the data store");
   }

@@ -25,6 +25,8 @@ constexpr std::array<int64_t, 4> kUseUnits = {16, kDiskUnitsForSnapshots, 4, 3};
 // Compact must leave half of the room, within these limits.
 constexpr int64_t kWatchdogUnitsMin = 1;
 constexpr int64_t kWatchdogUnitsMax = 6;
+// Blob files may hold this many write buffers of truncated entries.
+constexpr uint64_t kBlobGarbageBuffers = 32;
 constexpr int kShrinkStepsMax = 256;
 constexpr Duration kSnapshotRetryInterval = std::chrono::minutes(10);
 // A replica lacks room once snapshots were refused for this long, without a gap of half that.
@@ -41,7 +43,9 @@ constexpr uint64_t kBeyondAnyDisk = uint64_t{1} << 60;
 
 // Scales the sizes so that one compaction reads about eight units at most. When space is short,
 // compactions may have to wait, and writes must not wait for them: drops are writes too.
-void ScaleOptions(uint64_t unit, bool is_short, rocksdb::Options* options) {
+void ScaleOptions(uint64_t unit, bool is_short, bool uses_blobs, rocksdb::Options* options) {
+  options->enable_blob_files &= uses_blobs;
+  options->enable_blob_garbage_collection &= uses_blobs;
   options->write_buffer_size = std::min(options->write_buffer_size, unit);
   options->arena_block_size =
       std::clamp<size_t>(options->write_buffer_size >> 15 << 12, 1 << 12, 1 << 20);
@@ -165,7 +169,8 @@ void DiskSpace::Configure(Store store, rocksdb::Options* options) {
   Tracked& tracked = stores_[static_cast<size_t>(store)];
   tracked.configured = std::make_shared<const rocksdb::Options>(*options);
   if (unit_ != 0) {
-    ScaleOptions(static_cast<uint64_t>(unit_), room_ < kLevelUnits[0] * unit_, options);
+    ScaleOptions(static_cast<uint64_t>(unit_), room_ < kLevelUnits[0] * unit_, uses_blobs_,
+                 options);
     options->ignore_max_compaction_bytes_for_input = false;
     options->sst_file_manager = tracked.files;
     options->listeners.push_back(std::make_shared<Watchdog>(this));
@@ -231,10 +236,21 @@ void DiskSpace::Measure() {
     next_ballast_at_ = now + kBallastInterval;
     runtime_.background->Post([this] { MakeBallast(); });
   }
-  if ((unit_changes || stuck_changes || is_short != was_short) &&
+  const bool used_blobs = uses_blobs_.exchange(HasRoomForBlobs());
+  if ((unit_changes || stuck_changes || used_blobs != uses_blobs_ || is_short != was_short) &&
       !resize_scheduled_.exchange(true)) {
     runtime_.background->Post([this] { Resize(); });
   }
+}
+
+// RocksDB does not count blobs when it decides whether a compaction fits, and one may move them
+// all.
+bool DiskSpace::HasRoomForBlobs() const {
+  const Tracked& log = stores_[static_cast<size_t>(Store::kLog)];
+  const int64_t units = kLevelUnits[0] + (uses_blobs_ ? 0 : kRecoveryUnits);
+  return std::cmp_greater(
+      room_ - (units * unit_),
+      log.files->GetTotalSize() + (kBlobGarbageBuffers * log.configured->write_buffer_size));
 }
 
 void DiskSpace::SetLevel(int64_t room, int64_t unit) {
@@ -289,10 +305,12 @@ void DiskSpace::Resize() {
   for (const Tracked& store : stores_) {
     rocksdb::Options now = *store.configured;
     ScaleOptions(static_cast<uint64_t>(unit_), state().level != DiskLevel::kHasRoom || store.stuck,
-                 &now);
+                 uses_blobs_, &now);
     using std::to_string;
     const rocksdb::Status status = store.db->SetOptions(
         {{"write_buffer_size", to_string(now.write_buffer_size)},
+         {"enable_blob_files", fmt::to_string(now.enable_blob_files)},
+         {"enable_blob_garbage_collection", fmt::to_string(now.enable_blob_garbage_collection)},
          {"arena_block_size", to_string(now.arena_block_size)},
          {"target_file_size_base", to_string(now.target_file_size_base)},
          {"max_bytes_for_level_base", to_string(now.max_bytes_for_level_base)},
@@ -336,11 +354,17 @@ DiskSpace::Fit DiskSpace::Take(Use use, size_t bytes) {
   if (left < 0) {
     return Fit::kNo;
   }
-  const bool fits = left >= taken_ + taken_before_;
+  const bool fits = left >= taken_ + taken_before_ + (use <= Use::kValue ? reserved_->load() : 0);
   if (!fits || taken_.fetch_add(cost) + cost >= std::min(2 * unit, kMeasureEveryBytesMax)) {
     Refresh();
   }
   return fits ? Fit::kYes : Fit::kLater;
+}
+
+std::shared_ptr<void> DiskSpace::Reserve(size_t bytes) {
+  const int64_t cost = kCopiesOfValue * static_cast<int64_t>(bytes);
+  *reserved_ += cost;
+  return {nullptr, [reserved = reserved_, cost](void*) { *reserved -= cost; }};
 }
 
 void DiskSpace::NoteApplied(size_t bytes) {
@@ -399,6 +423,16 @@ bool DiskSpace::IsOutOfRoom() const {
 
 absl::Status DiskSpace::Compact(Store store, const std::string& begin, const std::string& end) {
   Tracked& tracked = stores_[static_cast<size_t>(store)];
+  // The first pass deletes blob files without a live entry, and so makes room for the second.
+  const absl::Status status = CompactOnce(tracked, begin, end, /*moves_blobs=*/false);
+  return status.ok() && ReadRocksProperty(tracked.db,
+                                          rocksdb::DB::Properties::kLiveBlobFileGarbageSize) > 0
+             ? CompactOnce(tracked, begin, end, /*moves_blobs=*/true)
+             : status;
+}
+
+absl::Status DiskSpace::CompactOnce(Tracked& tracked, const std::string& begin,
+                                    const std::string& end, bool moves_blobs) {
   const MutexLock lock(&compact_mutex_);
   watchdog_bytes_ = std::clamp(room_ / 2, kWatchdogUnitsMin * unit_, kWatchdogUnitsMax * unit_);
   const auto run = [&](const rocksdb::Slice& from, const rocksdb::Slice& to) {
@@ -407,6 +441,9 @@ absl::Status DiskSpace::Compact(Store store, const std::string& begin, const std
     options.allow_write_stall = true;
     // Else a file may be moved down whole, with its tombstones.
     options.bottommost_level_compaction = rocksdb::BottommostLevelCompaction::kForceOptimized;
+    using Policy = rocksdb::BlobGarbageCollectionPolicy;
+    options.blob_garbage_collection_policy = moves_blobs ? Policy::kForce : Policy::kDisable;
+    options.blob_garbage_collection_age_cutoff = 1;
     options.canceled = &cancels_compaction_;
     cancels_compaction_ = IsOutOfRoom();
     rocksdb::Status status = stopped_

@@ -57,6 +57,9 @@ class DiskSpace {
   void Refresh();
   // Counts a write of this size to both stores, if it fits. kLater: others are still under way.
   [[nodiscard]] Fit Take(Use use, size_t bytes);
+  // Keeps new values out of the room for a write that reaches the disk slowly, while the result
+  // lives.
+  [[nodiscard]] std::shared_ptr<void> Reserve(size_t bytes);
   // Reports a write to the data store, which may be far larger than its command.
   void NoteApplied(size_t bytes);
   // Returns an error if a file for an incoming replica may not grow by `bytes`, or if an earlier
@@ -85,9 +88,12 @@ class DiskSpace {
   };
 
   void Measure();
+  [[nodiscard]] bool HasRoomForBlobs() const;
   void SetLevel(int64_t room, int64_t unit);
   [[nodiscard]] uint64_t CompactionBytesMax(const Tracked& store) const;
   void LimitCompactions();
+  absl::Status CompactOnce(Tracked& tracked, const std::string& begin, const std::string& end,
+                           bool moves_blobs);
   void Force(Tracked* store, bool forced);
   // Returns whether Compact has used all the room that it may.
   [[nodiscard]] bool IsOutOfRoom() const;
@@ -109,11 +115,13 @@ class DiskSpace {
   // The cost of the writes since then, and of those just before, which may not have shown yet.
   std::atomic<int64_t> taken_{0};
   std::atomic<int64_t> taken_before_{0};
+  const std::shared_ptr<std::atomic<int64_t>> reserved_ = std::make_shared<std::atomic<int64_t>>(0);
   std::atomic<int64_t> applied_{0};
   std::atomic<int64_t> watchdog_bytes_{0};  // Compact must leave this much; 0: it does not run
   std::atomic<DiskState> state_;
   std::atomic<bool> measure_scheduled_{false};
   std::atomic<bool> resize_scheduled_{false};
+  std::atomic<bool> uses_blobs_{false};
   std::atomic<bool> has_ballast_{false};
   std::atomic<bool> cancels_compaction_{false};
   std::atomic<bool> stopped_{false};

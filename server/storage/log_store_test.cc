@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 #include <rocksdb/db.h>
 
+#include <filesystem>
 #include <fstream>
 #include <functional>
 #include <random>
@@ -462,6 +463,25 @@ TEST_F(LogStoreFaultTest, torn_tail_is_cut) {
   Open();
   EXPECT_EQ(log_->LastIndex(), LogIndex(1));
   EXPECT_EQ(store_->DurableBatch(), 1u);
+}
+
+TEST_F(LogStoreTest, DamageInABlobFileIsFound) {
+  Write({Append(kGroup, {MakeEntry(1, 1, std::string(100'000, 'v'))})});
+  Open();
+  log_.reset();
+  store_.reset();
+  std::filesystem::path blob;
+  for (const auto& file : std::filesystem::directory_iterator(options_.path)) {
+    blob = file.path().extension() == ".blob" ? file.path() : blob;
+  }
+  ASSERT_FALSE(blob.empty());
+  std::fstream(blob, std::ios::in | std::ios::out).seekp(200) << "damage";
+  EXPECT_TRUE(absl::IsDataLoss(
+      LogStore::Open(options_).value()->OpenGroup(kGroup, kOwner, kFounding).status()));
+  std::filesystem::remove(blob);
+  const absl::Status refused = LogStore::Open(options_).status();
+  EXPECT_TRUE(absl::IsDataLoss(refused));
+  EXPECT_THAT(refused.ToString(), HasSubstr(blob.filename().string()));
 }
 
 }  // namespace

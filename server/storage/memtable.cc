@@ -4,16 +4,22 @@
 #include <rocksdb/options.h>
 #include <rocksdb/slice.h>
 
+#include <atomic>
 #include <cstddef>
+#include <forward_list>
 #include <memory>
 #include <new>
+#include <utility>
 
+#include "common/mutex.h"
 #include "raft/check.h"
 #include "server/runtime/process_memory.h"
 #include "server/storage/memtable_index.h"
 
 namespace quorate {
 namespace {
+
+thread_local std::string* t_offered_buffer = nullptr;
 
 MemtableKey PlaceOf(const rocksdb::Slice& internal_key, const char* encoded) {
   return encoded != nullptr ? MemtableKey::OfEntry(encoded)
@@ -170,7 +176,10 @@ class BTreeMemtable final : public rocksdb::MemTableRep {
   using MemTableRep::MemTableRep;
 
   rocksdb::KeyHandle Allocate(size_t size, char** bytes) override {
-    void* const memory = AllocateAligned(sizeof(MemtableEntry) + size);
+    size += sizeof(MemtableEntry);
+    const size_t offered = t_offered_buffer == nullptr ? 0 : t_offered_buffer->size();
+    void* const memory = size <= offered && size >= offered - (offered / 8) ? TakeOfferedBuffer()
+                                                                            : AllocateAligned(size);
     *bytes = static_cast<char*>(memory) + sizeof(MemtableEntry);
     return new (memory) MemtableEntry;
   }
@@ -194,7 +203,7 @@ class BTreeMemtable final : public rocksdb::MemTableRep {
     return index_.EntriesBetween(MemtableKey::Of(begin.ToStringView()).key,
                                  MemtableKey::Of(end.ToStringView()).key);
   }
-  size_t ApproximateMemoryUsage() override { return index_.bytes(); }
+  size_t ApproximateMemoryUsage() override { return index_.bytes() + taken_bytes_; }
 
   Iterator* GetIterator(rocksdb::Arena* arena) override {
     return arena != nullptr ? ArenaIterator::Make(&index_) : new MemtableIterator(&index_);
@@ -205,6 +214,11 @@ class BTreeMemtable final : public rocksdb::MemTableRep {
   }
 
  private:
+  void* TakeOfferedBuffer() {
+    taken_bytes_ += t_offered_buffer->size();
+    const MutexLock lock(&mutex_);
+    return taken_.emplace_front(std::exchange(*t_offered_buffer, {})).data();
+  }
   // From the memtable's arena, which MemTableRep offers unaligned only.
   void* AllocateAligned(size_t size) {
     constexpr size_t kAlignment = alignof(MemtableEntry);
@@ -219,6 +233,9 @@ class BTreeMemtable final : public rocksdb::MemTableRep {
     return std::align(kAlignment, size, memory, room);
   }
 
+  Mutex mutex_;
+  std::forward_list<std::string> taken_ ABSL_GUARDED_BY(mutex_);
+  std::atomic<size_t> taken_bytes_{0};
   MemtableIndex index_;
 };
 
@@ -238,6 +255,8 @@ class BTreeMemtableFactory final : public rocksdb::MemTableRepFactory {
 };
 
 }  // namespace
+
+void OfferMemtableBuffer(std::string* buffer) { t_offered_buffer = buffer; }
 
 void UseBTreeMemtables(rocksdb::Options* options) {
   options->memtable_factory = std::make_shared<BTreeMemtableFactory>();

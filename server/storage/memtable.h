@@ -2,6 +2,8 @@
 #ifndef SERVER_STORAGE_MEMTABLE_H_
 #define SERVER_STORAGE_MEMTABLE_H_
 
+#include <string>
+
 namespace rocksdb {
 struct Options;
 }  // namespace rocksdb
@@ -13,6 +15,10 @@ namespace quorate {
 //
 // The store must order keys bytewise and have no prefix extractor.
 void UseBTreeMemtables(rocksdb::Options* options);
+
+// Lets a memtable take `buffer` for one record that nearly fills it, in this thread's next writes.
+// Null ends the offer.
+void OfferMemtableBuffer(std::string* buffer);
 
 }  // namespace quorate
 

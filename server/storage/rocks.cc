@@ -192,6 +192,22 @@ rocksdb::Status CreateDurableDirectory(rocksdb::Env* env, const std::string& pat
   return status;
 }
 
+// RocksDB makes this check only for SST files.
+rocksdb::Status CheckBlobFiles(rocksdb::DB* db, const std::string& path) {
+  rocksdb::Status status = db->DisableFileDeletions();
+  rocksdb::ColumnFamilyMetaData store;
+  db->GetColumnFamilyMetaData(&store);
+  for (const rocksdb::BlobMetaData& blob : store.blob_files) {
+    const std::string file = fmt::format("{}/{:06}.blob", path, blob.blob_file_number);
+    if (uint64_t bytes = 0;
+        !db->GetEnv()->GetFileSize(file, &bytes).ok() || bytes != blob.blob_file_size) {
+      status = rocksdb::Status::Corruption(file, "the file is missing or has the wrong size");
+    }
+  }
+  db->EnableFileDeletions(/*force=*/false).PermitUncheckedError();
+  return status;
+}
+
 rocksdb::ReadOptions RangeOptions(const rocksdb::Snapshot* snapshot, bool whole_range) {
   rocksdb::ReadOptions options;
   options.snapshot = snapshot;
@@ -266,6 +282,13 @@ rocksdb::Options LogRocksOptions(const StoreOptions& options) {
   rocks.track_and_verify_wals_in_manifest = true;
   rocks.max_write_buffer_number = 4;
   rocks.level0_file_num_compaction_trigger = 8;
+  // Compactions then rewrite only keys, and a blob file goes once all its entries are truncated.
+  // Garbage collection moves the few entries with which idle groups would keep the oldest files.
+  rocks.enable_blob_files = true;
+  rocks.enable_blob_garbage_collection = true;
+  rocks.min_blob_size = 1 << 10;
+  rocks.blob_compression_type = rocksdb::kLZ4Compression;
+  rocks.advise_random_on_open = false;  // a log is read in order, and needs the kernel's readahead
   rocksdb::BlockBasedTableOptions table = TableOptions();
   table.block_cache = rocksdb::NewLRUCache(8 << 20);
   // Where a search ends between two blocks of a file, none of them is read.
@@ -292,7 +315,11 @@ absl::StatusOr<std::unique_ptr<rocksdb::DB>> OpenRocks(const rocksdb::Options& o
   if (!status.ok()) {
     return OpenError(status, path);
   }
-  return std::unique_ptr<rocksdb::DB>(db);
+  std::unique_ptr<rocksdb::DB> opened(db);
+  if (status = CheckBlobFiles(db, path); !status.ok()) {
+    return OpenError(status, path);
+  }
+  return opened;
 }
 
 absl::Status CheckFormatText(std::string_view text, std::string_view kind, int newest,

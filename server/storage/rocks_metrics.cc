@@ -25,6 +25,7 @@ const std::vector<RocksMetric>& RocksMetrics() {
       {"quorate_rocksdb_keys", "Estimate of the keys stored, those of all replicas together.",
        Properties::kEstimateNumKeys},
       {"quorate_rocksdb_sst_bytes", "Size of the sorted files.", Properties::kTotalSstFilesSize},
+      {"quorate_rocksdb_blob_bytes", "Size of the blob files.", Properties::kTotalBlobFileSize},
       {"quorate_rocksdb_running_flushes", "Flushes that run now.", Properties::kNumRunningFlushes},
       {"quorate_rocksdb_running_compactions", "Compactions that run now.",
        Properties::kNumRunningCompactions},

@@ -41,7 +41,8 @@ uint64_t MemoryBytesOf(rocksdb::DB* db) {
 
 // What is in the log store's memory is in its write-ahead files too.
 uint64_t HeldBytesOf(rocksdb::DB* db) {
-  return ReadRocksProperty(db, rocksdb::DB::Properties::kLiveSstFilesSize) + MemoryBytesOf(db);
+  return ReadRocksProperty(db, rocksdb::DB::Properties::kLiveSstFilesSize) +
+         ReadRocksProperty(db, rocksdb::DB::Properties::kLiveBlobFileSize) + MemoryBytesOf(db);
 }
 
 }  // namespace
@@ -222,7 +223,7 @@ bool SpaceReclaimer::Compact(rocksdb::DB* db, const Span& span) {
   const absl::Status status = parts_.space->Compact(
       db == parts_.log->rocks() ? DiskSpace::Store::kLog : DiskSpace::Store::kData, span.begin,
       span.end);
-  is_urgent_ = is_urgent_ && status.ok();
+  is_urgent_ = is_urgent_ && (status.ok() || db == parts_.log->rocks());
   if (absl::IsResourceExhausted(status)) {
     LogInfo("space_reclaimer/lacks_room",
             {{"gain_bytes", span.gain}, {"needs_free_bytes", span.bytes}});

@@ -94,7 +94,7 @@ class SpaceReclaimer {
   MonotonicTime next_full_poll_;
   std::map<ReplicaId, Deletions> deletions_;
   std::optional<std::vector<Span>> inherited_;  // still to compact; unset until the first search
-  bool is_urgent_ = false;  // in this poll, the disk is short of space and no compaction has failed
+  bool is_urgent_ = false;  // in this poll, space is short and no compaction of data has failed
   int polls_unflushed_ = 0;
   uint64_t memory_bytes_ = 0;  // the data store's memtable size at the last full poll
   uint64_t log_sequence_ = 0;  // the log store's sequence number at the last full poll

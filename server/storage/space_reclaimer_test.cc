@@ -62,6 +62,18 @@ class SpaceReclaimerTest : public testing::Test {
     batch.PutMeta(replica, meta);
     ASSERT_TRUE(data_->Apply(batch).ok());
   }
+  void FillLog(GroupId group, uint64_t entries) {
+    ASSERT_TRUE(log_->OpenGroup(group, kKept, {}).ok());
+    LogAppend append{.group = group};
+    for (uint64_t i = 1; i <= entries; ++i) {
+      raft::Entry& entry = append.entries.emplace_back();
+      entry.index = raft::LogIndex(i);
+      entry.term = raft::Term(1);
+      entry.kind = raft::EntryKind::kCommand;
+      entry.payload = std::make_shared<const std::string>(Incompressible());
+    }
+    ASSERT_TRUE(log_->Append({append}).ok());
+  }
   // `as_marks`: as quorum keyspaces do.
   void Delete(int values, bool as_marks = false) {
     ASSERT_TRUE(data_->Flush().ok());
@@ -189,20 +201,24 @@ TEST_F(SpaceReclaimerTest, DataThatLiesInMemoryForMinutesIsFlushedSoThatLogsCanB
 
 TEST_F(SpaceReclaimerTest, EntriesThatNoLogHasAnyMoreLeaveTheDisk) {
   const GroupId group(3);
-  ASSERT_TRUE(log_->OpenGroup(group, kKept, {}).ok());
-  LogAppend append{.group = group};
-  for (uint64_t i = 1; i <= kValues; ++i) {
-    raft::Entry& entry = append.entries.emplace_back();
-    entry.index = raft::LogIndex(i);
-    entry.term = raft::Term(1);
-    entry.payload = std::make_shared<const std::string>(Incompressible());
-  }
-  ASSERT_TRUE(log_->Append({append}).ok());
+  FillLog(group, kValues);
   Look(2);
   ASSERT_GT(BytesIn("log"), kAllBytes);
   ASSERT_TRUE(log_->DestroyGroup(group).ok());
   Look(1);
   EXPECT_LT(BytesIn("log"), kAllBytes / 10);
+}
+
+TEST_F(SpaceReclaimerTest, AnIdleGroupKeepsNoBlobFileOfAnotherOnTheDisk) {
+  FillLog(GroupId(3), kValues);
+  FillLog(GroupId(4), 1);
+  ASSERT_TRUE(log_->rocks()->Flush({}).ok());
+  EXPECT_LT(log_->RocksProperty("rocksdb.total-sst-files-size"), kAllBytes / 50);
+  ASSERT_TRUE(log_->DestroyGroup(GroupId(3)).ok());
+  Look(1);
+  EXPECT_LT(BytesIn("log"), kAllBytes / 10);
+  log_->CloseGroup(GroupId(4));
+  EXPECT_EQ(log_->OpenGroup(GroupId(4), kKept, {}).value()->LastIndex(), raft::LogIndex(1));
 }
 
 TEST_F(SpaceReclaimerTest, ASampleCountsASmallReplicaAndEstimatesALargeOne) {
