@@ -38,6 +38,7 @@ quorate_library(quorate_raft_testing
 
 quorate_test(raft_test ONE_THREAD OPTIMISED
   SOURCES
+    chunk_pace_test.cc
     configuration_test.cc
     disk_lag_test.cc
     testing/invariants_test.cc

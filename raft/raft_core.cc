@@ -98,6 +98,7 @@ void RaftCore::BecomeFollower(Term term, ReplicaId leader) {
     next_.SetRoleChanged();
   }
   if (led) {
+    ReleaseChunks();
     replication_.Stop();
     rounds_.Reset();
     uncommitted_.Reset();

@@ -13,6 +13,7 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -20,6 +21,7 @@
 #include "absl/status/statusor.h"
 #include "raft/answers.h"
 #include "raft/apply_queue.h"
+#include "raft/chunk_pace.h"
 #include "raft/config.h"
 #include "raft/configuration.h"
 #include "raft/disk_lag.h"
@@ -56,8 +58,10 @@ class RaftCore {
   void Step(const Message& message, MonotonicTime now);
   void Tick(MonotonicTime now);
   void Campaign(MonotonicTime now);
-  absl::StatusOr<ProposalPosition> Propose(std::shared_ptr<const std::string> payload,
-                                           MonotonicTime now);
+  absl::StatusOr<ProposalPosition> Propose(
+      std::span<const std::shared_ptr<const std::string>> chunks, MonotonicTime now);
+  void ReleaseChunks();
+  void SlowChunksBy(uint32_t factor) { pace_.SlowBy(factor); }
   absl::Status ReadIndex(uint64_t context, MonotonicTime now);
   void StepDown(MonotonicTime now);
   [[nodiscard]] bool quiet() const { return quiescence_.quiet(); }
@@ -158,6 +162,7 @@ class RaftCore {
   void BroadcastHeartbeat();
   void MaybeOpenReadRound();
   void FlushAppends();
+  void PaceChunks();
 
   // ---- raft_core_membership.cc
   void LoadConfigurations();
@@ -207,6 +212,7 @@ class RaftCore {
   HeartbeatRounds rounds_;
   ReadQueue reads_;
   UncommittedBytes uncommitted_;
+  ChunkPace pace_;
   DiskLag disk_lag_;
   bool expects_late_messages_ = false;
   LeadershipTransfer transfer_;

@@ -65,9 +65,9 @@ void RaftCore::TickLeader() {
 
 // ---- Requests of the layer above.
 
-absl::StatusOr<ProposalPosition> RaftCore::Propose(std::shared_ptr<const std::string> payload,
-                                                   MonotonicTime now) {
-  QUORATE_CHECK(payload != nullptr);
+absl::StatusOr<ProposalPosition> RaftCore::Propose(
+    std::span<const std::shared_ptr<const std::string>> chunks, MonotonicTime now) {
+  QUORATE_CHECK(!chunks.empty() && std::ranges::count(chunks, nullptr) == 0);
   clock_.Advance(now);
   if (!role_state_.leads()) {
     return absl::UnavailableError("not the leader");
@@ -76,17 +76,36 @@ absl::StatusOr<ProposalPosition> RaftCore::Propose(std::shared_ptr<const std::st
   if (transfer_.IsInProgress()) {
     return absl::UnavailableError("leadership is being handed over");
   }
-  Entry entry{role_state_.term(), log_.last_index().Next(), EntryKind::kCommand,
-              std::move(payload)};
-  const size_t bytes = entry.ByteSize();
+  size_t bytes = 0;
+  for (const auto& chunk : chunks) {
+    bytes += Entry().ByteSize() + chunk->size();
+  }
   if (!uncommitted_.Admits(bytes)) {
     return absl::ResourceExhaustedError("too many uncommitted bytes are waiting for a majority");
   }
-  const ProposalPosition position{entry.term, entry.index};
-  uncommitted_.Add(entry.index, bytes);
-  log_.Append(std::move(entry));
+  for (const auto& chunk : chunks) {
+    log_.Append({role_state_.term(), log_.last_index().Next(), EntryKind::kCommand, chunk});
+    if (&chunk != &chunks.back()) {
+      pace_.Add(log_.last_index());
+    }
+  }
+  uncommitted_.Add(log_.last_index(), bytes);
+  PaceChunks();
   WantFlush();
-  return position;
+  return ProposalPosition{role_state_.term(), log_.last_index()};
+}
+
+void RaftCore::PaceChunks() {
+  const LogIndex before = log_.unstable().last_unheld();
+  log_.unstable().HoldFrom(pace_.Advance(std::min(log_.commit(), disk_.persisted()), clock_.now()));
+  if (log_.unstable().last_unheld() > before) {
+    WantFlush();
+  }
+}
+
+void RaftCore::ReleaseChunks() {
+  pace_ = {};
+  PaceChunks();
 }
 
 absl::Status RaftCore::ReadIndex(uint64_t context, MonotonicTime now) {
@@ -131,6 +150,7 @@ absl::Status RaftCore::TransferLeadership(ReplicaId target, MonotonicTime now) {
     return absl::FailedPreconditionError("a transfer is under way");
   }
   transfer_.Begin(target, clock_.now() + config_.election_timeout_min);
+  ReleaseChunks();  // the target needs the whole log in time
   MaybeFinishTransfer();
   return absl::OkStatus();
 }
@@ -251,6 +271,7 @@ void RaftCore::MaybeCommit() {
     return;
   }
   uncommitted_.CommittedTo(log_.commit());
+  PaceChunks();
   WantFlush();
   MaybeOpenReadRound();
   OnCommitted();

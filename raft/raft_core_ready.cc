@@ -70,6 +70,7 @@ void RaftCore::OnPersisted(uint64_t token, MonotonicTime now) {
     ActOnVotes();
   }
   if (role_state_.leads()) {
+    PaceChunks();
     MaybeCommit();
   }
   ReleaseMemory();

@@ -17,8 +17,14 @@ void RaftNode::Campaign(MonotonicTime now) { core_->Campaign(now); }
 
 absl::StatusOr<ProposalPosition> RaftNode::Propose(std::shared_ptr<const std::string> payload,
                                                    MonotonicTime now) {
-  return core_->Propose(std::move(payload), now);
+  return ProposeChunks({&payload, 1}, now);
 }
+absl::StatusOr<ProposalPosition> RaftNode::ProposeChunks(
+    std::span<const std::shared_ptr<const std::string>> chunks, MonotonicTime now) {
+  return core_->Propose(chunks, now);
+}
+void RaftNode::ReleaseChunks() { core_->ReleaseChunks(); }
+void RaftNode::SlowChunksBy(uint32_t factor) { core_->SlowChunksBy(factor); }
 absl::StatusOr<ProposalPosition> RaftNode::ProposeConfiguration(const Configuration& target,
                                                                 MonotonicTime now) {
   return core_->ProposeConfiguration(target, now);

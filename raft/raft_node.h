@@ -13,6 +13,7 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -57,6 +58,15 @@ class RaftNode {
   // leadership, and kResourceExhausted at uncommitted_bytes_max. On error nothing was proposed.
   absl::StatusOr<ProposalPosition> Propose(std::shared_ptr<const std::string> payload,
                                            MonotonicTime now);
+  // Like Propose, but appends an entry for each chunk of a large command, and returns the last
+  // one's position. They are written and sent a few at a time (chunk_pace.h), and later entries
+  // wait for them. After a change of leader, the log may have only the first few.
+  absl::StatusOr<ProposalPosition> ProposeChunks(
+      std::span<const std::shared_ptr<const std::string>> chunks, MonotonicTime now);
+  // Lets this many times fewer chunks be in flight, down to one. `factor` must not be 0.
+  void SlowChunksBy(uint32_t factor);
+  // Lets all chunks that wait go at once.
+  void ReleaseChunks();
   // Starts a membership change to `target`, whose `outgoing` must be empty, using joint consensus
   // if the voters differ. The group completes it unaided; it is done when RaftStatus shows `target`
   // as committed. New voters must be learners that have caught up.

@@ -93,7 +93,8 @@ std::optional<AppendRequest> Replication::NextAppend(Progress* follower, const R
   }
   SkipCompacted(follower, log);
   const bool probing = follower->state() == Progress::State::kProbe;
-  const bool has_more = follower->next() <= log.last_index();
+  const LogIndex last = log.unstable().last_unheld();
+  const bool has_more = follower->next() <= last;
   const bool behind = has_more && follower->allowance() > 0;
   follower->HoldBack(has_more && !behind);
   const bool commit_alone = commit_due_ || !config_.commit_rides_along;
@@ -109,8 +110,7 @@ std::optional<AppendRequest> Replication::NextAppend(Progress* follower, const R
   const absl::StatusOr<Term> previous_term = log.TermAt(previous);
   const size_t bytes_max = std::min(
       {config_.append_bytes_max, follower->inflights().bytes_left(), follower->allowance()});
-  absl::StatusOr<std::vector<Entry>> entries =
-      log.Entries(follower->next(), log.last_index(), bytes_max);
+  absl::StatusOr<std::vector<Entry>> entries = log.Entries(follower->next(), last, bytes_max);
   if (!previous_term.ok() || !entries.ok()) {
     follower->MarkLogUnavailable();
     return std::nullopt;

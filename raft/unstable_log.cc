@@ -51,8 +51,9 @@ void UnstableLog::Release(LogIndex index) {
 
 std::vector<Entry> UnstableLog::TakeNew() {
   std::vector<Entry> fresh(
-      entries_.begin() + static_cast<ptrdiff_t>(given_.value() - base_.value()), entries_.end());
-  given_ = last_index();
+      entries_.begin() + static_cast<ptrdiff_t>(given_.value() - base_.value()),
+      entries_.begin() + static_cast<ptrdiff_t>(last_unheld().value() - base_.value()));
+  given_ = last_unheld();
   return fresh;
 }
 

@@ -35,8 +35,14 @@ class UnstableLog {
   // Frees the entries up to `index`, which must be durable.
   void Release(LogIndex index);
 
+  // Keeps the entries from `first` on from being written or sent. They must all be new.
+  void HoldFrom(std::optional<LogIndex> first) { held_from_ = first; }
+  [[nodiscard]] LogIndex last_unheld() const {
+    return held_from_ ? held_from_->Previous() : last_index();
+  }
+
   // An entry is new until TakeNew has returned it for a Ready.
-  [[nodiscard]] bool HasNew() const { return given_ < last_index(); }
+  [[nodiscard]] bool HasNew() const { return given_ < last_unheld(); }
   std::vector<Entry> TakeNew();
 
  private:
@@ -46,6 +52,7 @@ class UnstableLog {
   size_t bytes_ = 0;  // of entries_
   // The last entry of the current log that TakeNew has returned. base_ <= given_ <= last_index().
   LogIndex given_;
+  std::optional<LogIndex> held_from_;
 };
 
 }  // namespace quorate::raft

@@ -16,6 +16,7 @@ quorate_library(quorate_replication
     applying/apply.cc
     applying/batch_writes.cc
     applying/change_history.cc
+    applying/command_chunks.cc
     applying/command_keys.cc
     applying/data_checks.cc
     applying/expiry_index.cc
@@ -114,6 +115,7 @@ quorate_test(replication_test ONE_THREAD
     testing/data_checks_test.cc
     testing/fairness_test.cc
     testing/host_figures_test.cc
+    testing/large_write_test.cc
     testing/leadership_test.cc
     testing/many_groups_test.cc
     testing/membership_test.cc

@@ -55,6 +55,8 @@ inline constexpr uint32_t kLeaderDrainFrom = 22;
 inline constexpr uint32_t kRestoreSizesFrom = 22;
 // From this level, a rebuild can delete the old data first.
 inline constexpr uint32_t kDiscardsFrom = 22;
+// From this level, a large command takes several log entries (command_chunks.h).
+inline constexpr uint32_t kChunksFrom = 22;
 
 // Returns the lowest level that can apply the command.
 [[nodiscard]] uint32_t FeatureLevelOf(const internal::v1::Command& command);

@@ -14,7 +14,8 @@ inline constexpr uint32_t kFreeingSpaceDelayMs = 200;
 
 // Returns the error with which a write is refused for a node's disk. Clients retry it only while
 // the node may still free some space by itself (DiskState::lasting).
-[[nodiscard]] inline absl::Status NoSpaceError(NodeId node, bool is_lasting) {
+[[nodiscard]] inline absl::Status NoSpaceError(NodeId node, bool is_lasting,
+                                               bool takes_deletes = true) {
   kv::v1::ErrorDetail detail;
   detail.set_reason(is_lasting ? kv::v1::REASON_QUOTA_EXCEEDED : kv::v1::REASON_QUEUE_FULL);
   detail.set_outcome(kv::v1::OUTCOME_NOT_DONE);
@@ -24,7 +25,8 @@ inline constexpr uint32_t kFreeingSpaceDelayMs = 200;
       detail,
       fmt::format("the disk of node {} has no room for this write{}", node.value(),
                   is_lasting
-                      ? ": delete keys, drop and purge a keyspace, or add nodes or disk space"
+                      ? fmt::format(": {}drop and purge a keyspace, or add nodes or disk space",
+                                    takes_deletes ? "delete keys, " : "")
                       : " until it has freed some"));
 }
 

@@ -16,6 +16,7 @@
 #include "internal/v1/command.pb.h"
 #include "internal/v1/peer.pb.h"
 #include "kv/v1/key_value.pb.h"
+#include "server/replication/chunk_sizes.h"
 #include "server/replication/cluster_applier.h"
 #include "server/replication/feature_level.h"
 #include "server/replication/impaired_nodes.h"
@@ -94,6 +95,8 @@ class ReplicaHost {
     // Limits the encoded size of all pending writes on this node. Further writes are rejected with
     // QUEUE_FULL before they are queued.
     size_t pending_write_bytes_max = size_t{256} << 20;
+    // A value of the default size limit, and an import's batch, stay whole.
+    ChunkSizes chunks{.whole_bytes_max = size_t{1536} << 10};
     // A leader hands over to the preferred leader (the first member) once that has been fit to lead
     // for this long. This rebalances leaders after restarts.
     Duration leadership_return_delay = std::chrono::seconds(10);

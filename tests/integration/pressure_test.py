@@ -78,6 +78,24 @@ class PressureTest(ClusterTest):
         self.assertRegex(nodes.kvctl("restore", backups, "events", "--as", "twin").errors, r"twin needs \d+ MiB")
         self.assertNotIn("twin", nodes.kvctl_again("keyspace", "list", "--hidden").output)
 
+    def test_values_of_many_megabytes_outlast_a_kill_of_all_nodes(self):
+        nodes = self.new_cluster(3)
+        nodes.start_and_init()
+        value = os.urandom(4 << 20).hex()
+        path = os.path.join(nodes.folder, "value")
+        with open(path, "w", encoding="ascii") as file:
+            file.write(value)
+        for name in ("raft", "quorum"):
+            nodes.create_keyspace(name, "--replication", name, "--partitions", "1", "--value-bytes-max", "16MiB")
+            self.assert_code(DONE, nodes.kvctl_again("put", name, "a", "@" + path))
+        self.assertIn('quorate_requests_total{method="Put",keyspace="raft"}',
+                      "".join(node.get("/metrics")[1] for node in nodes.nodes), "its header was read")
+        for node in nodes.nodes:
+            node.kill()
+        nodes.start()
+        for name in ("raft", "quorum"):
+            self.assertTrue(nodes.kvctl_again("get", name, "a", output="raw").output == value, name)
+
     def test_a_drain_of_leaders_waits_for_them_and_is_named_by_health(self):
         nodes = self.new_cluster(3)
         nodes.start_and_init()

@@ -157,13 +157,21 @@ void Applier::Turn(std::vector<ApplyWork> work, raft::LogIndex prefetched) {
     if (update != nullptr) {
       update->head = FeedHeadOf(share.replica->replica(), share.replica->meta());
     }
-    if (share.time_runs_from) {
+    // Only a command's last chunk advances the group time.
+    if (share.time_runs_from && !share.replica->IndexBeforeChunks()) {
       context_->directory.FindOrMake(share.replica->group())
           ->time_zero.store(TimeZeroOf(share), std::memory_order_relaxed);
     }
   }
   std::erase_if(work, [](const ApplyWork& share) { return share.replica == nullptr; });
   for (const ReplicaId replica : std::exchange(postponed_, {})) {
+    if (IsChunk(waiting_.at(replica).work.front().entries.front())) {
+      joining_.push_back(replica);
+      if (joining_.size() == 1) {
+        JoinNext();
+      }
+      continue;
+    }
     StartPrefetch(context_.get(), waiting_.at(replica).work,
                   [this, replica](raft::LogIndex through) {
                     Post([this, replica, through] { Resume(replica, through); });
@@ -193,6 +201,7 @@ void Applier::Postpone(ApplyWork& work, ptrdiff_t entries, ptrdiff_t writes) {
   waiting_[postponed_.back()].work.push_back(
       {.replica = work.replica,
        .worker = work.worker,
+       .log = work.log,
        .entries = SplitOff(work.entries, entries),
        .writes = SplitOff(work.writes, writes),
        .reads = std::exchange(work.reads, {}),
@@ -205,6 +214,23 @@ void Applier::Resume(ReplicaId replica, raft::LogIndex prefetched) {
   if (waiting.removal) {
     RemoveAfterWork(replica, std::move(waiting.removal));
   }
+}
+
+void Applier::JoinNext() {
+  StartJoin(context_.get(), waiting_.at(joining_.front()).work.front(), [this](auto joined) {
+    Post([this, joined = std::move(joined)]() mutable {
+      batch_ = std::move(joined->batch);
+      joined_ = std::move(joined);
+      const ReplicaId replica = joining_.front();
+      Resume(replica, waiting_.at(replica).work.front().entries.front().index);
+      joined_.reset();
+      batch_ = ApplyBatch();
+      joining_.pop_front();
+      if (!joining_.empty()) {
+        JoinNext();
+      }
+    });
+  });
 }
 
 void Applier::InstallSnapshot(ApplyWork& work) {
@@ -276,6 +302,23 @@ void Applier::TakeOutcome(std::span<const std::shared_ptr<WriteRequest>> writes,
   }
 }
 
+std::optional<ReplicaState::Outcome> Applier::ApplyEntry(ReplicaState& replica,
+                                                         const raft::Entry& entry,
+                                                         const internal::v1::Command* command) {
+  const std::unique_ptr<JoinedCommand> joined = std::move(joined_);
+  auto outcome = joined != nullptr && !joined->status.ok()
+                     ? joined->status
+                     : replica.Apply(entry, command, *context_->data, context_->cluster, &batch_);
+  if (outcome.ok()) {
+    return *std::move(outcome);
+  }
+  replica.Quarantine(
+      fmt::format("entry {}: {}", entry.index.value(), std::string(outcome.status().message())),
+      absl::IsDataLoss(outcome.status()));
+  LogError("replica/quarantined", {{"group", replica.group().value()}, {"fault", replica.fault()}});
+  return std::nullopt;
+}
+
 void Applier::ApplyEntries(ApplyWork& work, raft::LogIndex prefetched, ChangeFeed::Update* update) {
   ReplicaState& replica = *work.replica;
   auto write = work.writes.begin();
@@ -290,22 +333,21 @@ void Applier::ApplyEntries(ApplyWork& work, raft::LogIndex prefetched, ChangeFee
     // Check this before Apply replaces the configuration.
     const bool joined = replica.StopsBeingSoleVoter(entry);
     const internal::v1::Command* const command =
-        ReplicaState::Decode(entry, ours ? &(*write)->command() : nullptr, &decoded_);
+        joined_ != nullptr
+            ? &joined_->command
+            : ReplicaState::Decode(entry, ours ? &(*write)->command() : nullptr, &decoded_);
     if (command != nullptr && ReplicaState::NeedsEmptyBatch(*command) && !Commit()) {
       break;
     }
-    if (command != nullptr && entry.index > prefetched &&
-        NeedsPrefetch(*context_->data, replica, *command, &batch_)) {
+    if ((joined_ == nullptr && IsLastChunk(entry)) ||
+        (command != nullptr && entry.index > prefetched &&
+         NeedsPrefetch(*context_->data, replica, *command, &batch_))) {
       Postpone(work, &entry - work.entries.data(), write - work.writes.begin());
       return;
     }
-    auto outcome = replica.Apply(entry, command, *context_->data, context_->cluster, &batch_);
-    if (!outcome.ok()) {
-      replica.Quarantine(
-          fmt::format("entry {}: {}", entry.index.value(), std::string(outcome.status().message())),
-          absl::IsDataLoss(outcome.status()));
-      LogError("replica/quarantined",
-               {{"group", replica.group().value()}, {"fault", replica.fault()}});
+    const bool checks = command != nullptr && command->has_check();
+    auto outcome = ApplyEntry(replica, entry, command);
+    if (!outcome) {
       break;
     }
     CountOutcome(*outcome, replica, update);
@@ -314,7 +356,6 @@ void Applier::ApplyEntries(ApplyWork& work, raft::LogIndex prefetched, ChangeFee
       in_batch_.emplace_back(&replica, context_->directory.FindOrMake(replica.group()));
     }
     CatchUpTime(work, in_batch_.back().second);
-    const bool checks = command != nullptr && command->has_check();
     const auto next = std::find_if(write, work.writes.end(), [&entry](const auto& each) {
       return each->index() != entry.index;
     });
@@ -483,6 +524,7 @@ void Applier::Notify(ApplyWork& work, Notices* notices) {
   AppliedNotice notice{.group = work.replica->group(),
                        .replica = work.replica->replica(),
                        .index = applied,
+                       .before_chunks = work.replica->IndexBeforeChunks(),
                        .last_stamp = work.replica->meta().last_stamp(),
                        .due_at = due_at,
                        .due_left = work.replica->due_left(),

@@ -1,14 +1,17 @@
 #ifndef SERVER_REPLICATION_APPLYING_APPLY_H_
 #define SERVER_REPLICATION_APPLYING_APPLY_H_
 
+#include <deque>
 #include <map>
 #include <memory>
+#include <optional>
 #include <span>
 #include <utility>
 #include <vector>
 
 #include "absl/functional/any_invocable.h"
 #include "server/replication/applying/apply_work.h"
+#include "server/replication/applying/command_chunks.h"
 #include "server/replication/applying/data_checks.h"
 #include "server/replication/applying/key_reads.h"
 #include "server/replication/applying/page_reader.h"
@@ -27,6 +30,7 @@ namespace quorate {
 //
 // Each replica's work is done in order, so a read sees all entries submitted before it. If an entry
 // needs keys from the disk, its replica waits for a prefetch (prefetch.h) while the others go on.
+// It waits in the same way while the chunks of a large command are joined.
 //
 // Submit, Post and Close may be called from any thread. Everything else runs on the loop, inside
 // the gate.
@@ -72,6 +76,10 @@ class Applier : public std::enable_shared_from_this<Applier> {
   // Makes the replica wait with all of `work` after its first `entries` and `writes`.
   void Postpone(ApplyWork& work, ptrdiff_t entries, ptrdiff_t writes);
   void Resume(ReplicaId replica, raft::LogIndex prefetched);
+  void JoinNext();
+  // Applies one entry to the batch, or quarantines the replica.
+  std::optional<ReplicaState::Outcome> ApplyEntry(ReplicaState& replica, const raft::Entry& entry,
+                                                  const internal::v1::Command* command);
   void InstallSnapshot(ApplyWork& work);
   void PoisonStore(const absl::Status& status);
   // Applies one replica's entries, committing whenever the batch is full. If the replica is
@@ -118,6 +126,9 @@ class Applier : public std::enable_shared_from_this<Applier> {
   std::vector<ChangeFeed::Update> updates_;
   std::map<ReplicaId, Waiting> waiting_;
   std::vector<ReplicaId> postponed_;  // in this turn, so their prefetches have not started
+  // The replicas that wait at a last chunk. Only the first one's command is in memory.
+  std::deque<ReplicaId> joining_;
+  std::unique_ptr<JoinedCommand> joined_;  // for the next entry to apply
   bool poisoned_ = false;
 };
 

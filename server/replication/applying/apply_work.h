@@ -10,6 +10,7 @@
 #include <utility>
 #include <vector>
 
+#include "raft/log_storage.h"
 #include "raft/types.h"
 #include "server/replication/applying/request.h"
 #include "server/replication/applying/transaction_table.h"
@@ -30,6 +31,7 @@ struct AppliedNotice {
   GroupId group;
   ReplicaId replica;
   raft::LogIndex index{};
+  std::optional<raft::LogIndex> before_chunks{};  // ReplicaState::IndexBeforeChunks
   uint64_t last_stamp = 0;
   // When the first row of the expiry index is due. Unset if the index is empty.
   std::optional<MonotonicTime> due_at{};
@@ -71,6 +73,7 @@ inline void FinishLate(GroupId group, ReplicaId replica, std::shared_ptr<ReadReq
 struct ApplyWork {
   std::shared_ptr<ReplicaState> replica;
   std::shared_ptr<AppliedSink> worker;
+  std::shared_ptr<const raft::LogStorage> log{};  // set with entries, to read chunks back
   std::vector<raft::Entry> entries{};
   // The requests for those of `entries` that were proposed here, in order. Several may share one.
   std::vector<std::shared_ptr<WriteRequest>> writes{};

@@ -153,4 +153,19 @@ void StartPrefetch(HostContext* context, const std::vector<ApplyWork>& work,
                           entries = std::move(entries)] { prefetch->Start(entries); });
 }
 
+void StartJoin(HostContext* context, const ApplyWork& work,
+               absl::AnyInvocable<void(std::unique_ptr<JoinedCommand>)> done) {
+  context->readers->Post(
+      context->QueueOf(ReaderPool::Kind::kPrefetches, work.replica->group()),
+      [context, log = work.log, replica = work.replica->replica(), last = work.entries.front(),
+       done = std::move(done)]() mutable {
+        auto joined = std::make_unique<JoinedCommand>(JoinChunks(*log, last));
+        size_t bytes = 0;
+        for (const std::string_view key : KeysReadBy(joined->command, /*with_plain_puts=*/false)) {
+          bytes += bytes < kPrefetchBytesMax ? context->data->Prefetch(replica, key) : 0;
+        }
+        done(std::move(joined));
+      });
+}
+
 }  // namespace quorate

@@ -4,10 +4,12 @@
 #define SERVER_REPLICATION_APPLYING_PREFETCH_H_
 
 #include <cstddef>
+#include <memory>
 #include <vector>
 
 #include "absl/functional/any_invocable.h"
 #include "server/replication/applying/apply_work.h"
+#include "server/replication/applying/command_chunks.h"
 #include "server/replication/applying/replica_state.h"
 #include "server/replication/host_context.h"
 
@@ -27,6 +29,11 @@ inline constexpr size_t kPrefetchBytesMax = size_t{8} << 20;
 // index of the last entry covered: at least the first, whatever errors there were.
 void StartPrefetch(HostContext* context, const std::vector<ApplyWork>& work,
                    absl::AnyInvocable<void(raft::LogIndex through)> done);
+
+// Like StartPrefetch, for `work` that starts with the last chunk of a command. It reads that
+// command back from the log, and then its keys.
+void StartJoin(HostContext* context, const ApplyWork& work,
+               absl::AnyInvocable<void(std::unique_ptr<JoinedCommand>)> done);
 
 }  // namespace quorate
 

@@ -143,6 +143,13 @@ absl::StatusOr<ReplicaState::Outcome> ReplicaState::Apply(const raft::Entry& ent
                                                           ApplyBatch* batch) {
   QUORATE_CHECK(entry.index.value() == meta_.applied_index() + 1) << entry.index.value();
   absl::StatusOr<Outcome> outcome = Outcome{WriteAnswer{}};
+  if (command != nullptr && command->has_chunk() && CheckKnown(*command, feature_level_).ok()) {
+    if (before_chunks_ == nullptr) {
+      before_chunks_ = std::make_unique<const internal::v1::ReplicaMeta>(MetaToStore());
+    }
+    Advance(entry);
+    return outcome;
+  }
   const HistoryPoint before{.stamp = meta_.last_stamp(), .age_us = meta_.age_us()};
   const auto row = gathers_ ? std::make_shared<internal::v1::ChangeRow>() : nullptr;
   if (entry.kind == raft::EntryKind::kCommand) {
@@ -185,6 +192,7 @@ absl::StatusOr<ReplicaState::Outcome> ReplicaState::Apply(const raft::Entry& ent
                  .row = outcome->changes.get()},
                 &meta_, batch);
   }
+  before_chunks_.reset();
   Advance(entry);
   return outcome;
 }
@@ -307,6 +315,7 @@ absl::StatusOr<ReplicaState::Outcome> ReplicaState::ApplyBody(const Command& com
       result = ApplyOwnerCommand(command, stamp, data);
       break;
     case Command::kCheck:        // changes nothing
+    case Command::kChunk:        // taken by Apply
     case Command::kCopy:         // taken by ApplyCommand
     case Command::BODY_NOT_SET:  // refused by CheckKnown
       break;
@@ -439,6 +448,9 @@ void ReplicaState::Remember(internal::v1::RequestRow row, uint64_t index, ApplyB
 }
 
 const internal::v1::ReplicaMeta& ReplicaState::MetaToStore() {
+  if (before_chunks_ != nullptr) {
+    return *before_chunks_;
+  }
   // Eviction is oldest first, so nothing was evicted if the oldest index is unchanged.
   const bool ahead_changed = deduplication_.ahead().TakeChanged();
   if (ahead_changed) {

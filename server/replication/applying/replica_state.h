@@ -70,9 +70,10 @@ class ReplicaState {
   // Returns whether the command, if applied next, first removes its keys' overdue records.
   [[nodiscard]] bool FindsOverdue(const internal::v1::Command& command) const;
 
-  // Applies the entry after meta().applied_index, with the `command` from Decode. An error means
-  // that this build cannot apply it, or that the store is damaged (kDataLoss). The entry has then
-  // written nothing except removals of overdue records, and no later entry may be applied.
+  // Applies the entry after meta().applied_index, with the `command` from Decode, or for a last
+  // chunk from JoinChunks. An error means that this build cannot apply it, or that the store is
+  // damaged (kDataLoss). The entry has then written nothing except removals of overdue records, and
+  // no later entry may be applied.
   absl::StatusOr<Outcome> Apply(const raft::Entry& entry, const internal::v1::Command* command,
                                 const DataStore& data, ClusterApplier* cluster, ApplyBatch* batch);
 
@@ -88,6 +89,7 @@ class ReplicaState {
   // Call this after a snapshot has replaced the replica's data.
   void Reload(internal::v1::ReplicaMeta meta, DeduplicationTable deduplication) {
     owner_.DropDigest();
+    before_chunks_.reset();
     meta_ = std::move(meta);
     deduplication_ = std::move(deduplication);
   }
@@ -110,8 +112,16 @@ class ReplicaState {
   [[nodiscard]] LogPosition Position() const {
     return {.era = meta_.era(), .index = meta_.applied_index()};
   }
-  // Returns the meta record to write in the same batch as the applied entries.
+  // Returns the meta record to write in the same batch as the applied entries. Amid the chunks of a
+  // command it is the one from before them, so that a restart, a snapshot and the log keep them
+  // all.
   [[nodiscard]] const internal::v1::ReplicaMeta& MetaToStore();
+  // Returns the index of that record if the last entry was such a chunk.
+  [[nodiscard]] std::optional<raft::LogIndex> IndexBeforeChunks() const {
+    return before_chunks_ == nullptr
+               ? std::nullopt
+               : std::optional(raft::LogIndex(before_chunks_->applied_index()));
+  }
   // Returns whether it has only a part of a restore: a state that the keyspace never had.
   [[nodiscard]] bool AwaitsLoad() const { return needs_load_ && meta_.loaded() != kAllLoaded; }
   // A raft group's time stands still between the first load and the last, so nothing expires.
@@ -186,6 +196,7 @@ class ReplicaState {
   const RoutingRule routing_;
   const bool needs_load_;
   internal::v1::ReplicaMeta meta_;
+  std::unique_ptr<const internal::v1::ReplicaMeta> before_chunks_;  // see MetaToStore
   DeduplicationTable deduplication_;
   TransactionTable transactions_;
   std::string fault_;

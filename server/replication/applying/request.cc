@@ -4,6 +4,8 @@
 #include "common/check.h"
 #include "fmt/format.h"
 #include "proto/error_detail.h"
+#include "server/replication/applying/command_chunks.h"
+#include "server/replication/applying/command_keys.h"
 #include "server/replication/feature_level.h"
 #include "server/runtime/fair_share.h"
 
@@ -98,20 +100,28 @@ const char* OpenRequest::WhyLate() const {
 }
 
 WriteRequest::WriteRequest(GroupId group, internal::v1::Command command, CallOptions options,
-                           Callback<WriteAnswer> done)
-    : OpenRequest(group, options), command_(std::move(command)), done_(std::move(done)) {
+                           Callback<WriteAnswer> done, ChunkSizes sizes)
+    : OpenRequest(group, options),
+      command_(std::move(command)),
+      sizes_(sizes),
+      done_(std::move(done)) {
   command_.set_format(kCommandFormat);
   command_.set_feature_level(FeatureLevelOf(command_));
-  Encode();
-  bytes_ = encoded_.size() + kTimesBytesMax;
+  bytes_ = Encode() + kTimesBytesMax;
 }
 
-void WriteRequest::Encode() {
+size_t WriteRequest::Encode() {
   command_.clear_stamp();
   command_.clear_elapsed_us();
   encoded_.clear();
-  encoded_.reserve(command_.ByteSizeLong() + kTimesBytesMax);
-  command_.AppendToString(&encoded_);
+  const size_t bytes = command_.ByteSizeLong();
+  if (bytes > sizes_.whole_bytes_max && StoresValue(command_)) {
+    chunks_ = SplitIntoChunks(command_, sizes_.chunk_bytes);
+  } else {
+    encoded_.reserve(bytes + kTimesBytesMax);
+    command_.AppendToString(&encoded_);
+  }
+  return bytes;
 }
 
 WriteRequest::~WriteRequest() {
@@ -142,6 +152,9 @@ bool WriteRequest::Charge(std::shared_ptr<std::atomic<size_t>> all, std::atomic<
 bool WriteRequest::Absorb(WriteRequest& next) {
   if (has_waited || next.has_waited || !(step_ || IsPlainPut(command_)) ||
       !IsPlainPut(next.command_) || bytes_ + absorbed_bytes_ + next.bytes_ > kSharedEntryBytesMax) {
+    return false;
+  }
+  if (!chunks_.empty() || !next.chunks_.empty()) {
     return false;
   }
   // A row has one client and one time. Rising sequences keep a retry out of its first try's entry,
@@ -222,6 +235,7 @@ void WriteRequest::Retract(WriteRequest& first) {
     command_.set_allocated_put(first.command_.mutable_batch()->mutable_steps(*step)->release_put());
   }
   Encode();
+  reserved_space.reset();
   proposed_.store(false, std::memory_order_relaxed);
 }
 

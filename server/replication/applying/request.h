@@ -16,6 +16,7 @@
 #include "common/callback.h"
 #include "kv/v1/errors.pb.h"
 #include "raft/types.h"
+#include "server/replication/chunk_sizes.h"
 #include "server/replication/replica_answers.h"
 #include "server/replication/request_trace.h"
 #include "server/storage/data_store.h"
@@ -94,7 +95,7 @@ class WriteRequest final : public OpenRequest {
  public:
   // Encodes the command, except for its time fields, on the calling thread.
   WriteRequest(GroupId group, internal::v1::Command command, CallOptions options,
-               Callback<WriteAnswer> done);
+               Callback<WriteAnswer> done, ChunkSizes sizes = {});
   ~WriteRequest() override;
 
   // Adds the write's size to the node's and the group's counters until it is destroyed. `of_group`
@@ -115,6 +116,10 @@ class WriteRequest final : public OpenRequest {
   void MarkRequestIdAhead();
   // Appends the time fields and returns the entry's payload. The worker calls it once.
   [[nodiscard]] std::shared_ptr<const std::string> TakePayload(uint64_t stamp, uint64_t elapsed_us);
+  // Returns the chunks of a large command, or none. TakePayload then has only the rest of it.
+  [[nodiscard]] std::vector<std::shared_ptr<const std::string>> TakeChunks() {
+    return std::exchange(chunks_, {});
+  }
   // Called by the worker. From now on, a failure has an unknown outcome.
   void MarkProposed(raft::Term term, raft::LogIndex index);
 
@@ -137,19 +142,24 @@ class WriteRequest final : public OpenRequest {
   // Called by the apply loop. Unlike Refuse, it does not change the outcome that an error carries.
   void Answer(absl::StatusOr<WriteAnswer> answer);
 
+  std::shared_ptr<void> reserved_space;  // from DiskSpace::Reserve, while it is proposed
+
  private:
   void Finish(absl::Status error) override { done_(std::move(error)); }
   [[nodiscard]] kv::v1::Outcome OutcomeNow() const override {
     return proposed() ? kv::v1::OUTCOME_UNKNOWN : kv::v1::OUTCOME_NOT_DONE;
   }
 
-  void Encode();
+  // Returns the encoded size.
+  size_t Encode();
   void AddStep(WriteRequest& from);
 
   internal::v1::Command command_;
   std::optional<int> step_;  // its place in the batch, if it shares an entry
   size_t absorbed_bytes_ = 0;
-  std::string encoded_;
+  const ChunkSizes sizes_;
+  std::vector<std::shared_ptr<const std::string>> chunks_;
+  std::string encoded_;  // what follows `chunks_`
   size_t bytes_ = 0;
   std::shared_ptr<std::atomic<size_t>> charged_;  // null: nothing was counted
   std::atomic<size_t>* charged_to_group_ = nullptr;

@@ -353,6 +353,7 @@ void Group::OnApplied(AppliedNotice notice, MonotonicTime now) {
   }
   times_.Applied(notice.last_stamp);
   if (!notice.index.IsZero()) {  // zero: the notice comes from FinishLate
+    before_chunks_ = notice.before_chunks;
     expiry_.OnApplied({.index = notice.index, .due_at = notice.due_at, .due_left = notice.due_left},
                       now);
   }
@@ -520,6 +521,7 @@ void Group::EmitBacklog(MonotonicTime now, TurnOutput* out) {
   auto writes = writes_.TakeCommitted(entries, now);
   out->applies.push_back({.replica = state_,
                           .worker = worker_,
+                          .log = log_,
                           .entries = std::move(entries),
                           .writes = std::move(writes),
                           .time_runs_from = times_.last_at()});
@@ -559,6 +561,7 @@ void Group::AllowAppends(const AppendBudget& budget) {
   if (!IsLeader()) {
     return;
   }
+  node_.SlowChunksBy(context_->runtime.pressure->bulk_slowdown());
   for (const auto& [member, node] : spec_.members) {
     // An exhausted node drops commands, but may take the empty entry that lets a leader serve
     // reads.

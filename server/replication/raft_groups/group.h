@@ -192,6 +192,7 @@ class Group : public std::enable_shared_from_this<Group> {
   SampledEntries samples_;
   // The last entry that went to the apply loop.
   raft::LogIndex handed_over_;
+  std::optional<raft::LogIndex> before_chunks_;  // see ReplicaState::IndexBeforeChunks
 };
 
 }  // namespace quorate

@@ -1,6 +1,7 @@
 // The methods of Group that keep its writes and its log within the disk's space.
 #include <algorithm>
 
+#include "server/replication/applying/command_chunks.h"
 #include "server/replication/applying/command_keys.h"
 #include "server/replication/no_space.h"
 #include "server/replication/permanent_replica.h"
@@ -28,8 +29,26 @@ Use UseOf(const internal::v1::Command& command) {
                                                                                     : Use::kValue;
 }
 
-Refusal NoSpaceOn(NodeId node, bool is_lasting) {
-  const absl::Status error = NoSpaceError(node, is_lasting);
+// The first chunk needs room for the whole command. The others reach only the log, until the last
+// brings the command to the data store.
+// One command's end and the next one's start are not added up, since they always travel together.
+size_t BytesToCount(const std::vector<raft::Entry>& entries) {
+  size_t sum = 0;
+  size_t largest = 0;
+  for (const raft::Entry& entry : entries) {
+    if (IsChunk(entry)) {
+      const internal::v1::CommandChunk end = FirstOrLastChunk(entry);
+      largest = std::max<size_t>(largest, end.command_bytes() / (end.chunks_before() > 0 ? 2 : 1));
+      sum += entry.ByteSize() / 2;
+    } else if (entry.kind == raft::EntryKind::kCommand) {
+      sum += entry.ByteSize();
+    }
+  }
+  return std::max(sum, largest);
+}
+
+Refusal NoSpaceOn(NodeId node, bool is_lasting, bool takes_deletes = true) {
+  const absl::Status error = NoSpaceError(node, is_lasting, takes_deletes);
   return {.reason = ReasonOf(error),
           .message = std::string(error.message()),
           .retry_delay_ms = DetailOf(error).value_or(kv::v1::ErrorDetail()).retry_delay_ms(),
@@ -58,10 +77,7 @@ bool Group::TakeSpace(const raft::Message& message) const {
   if (append == nullptr || context_->space == nullptr || spec_.group.IsZero()) {
     return true;
   }
-  size_t bytes = 0;
-  for (const raft::Entry& entry : append->entries) {
-    bytes += entry.kind == raft::EntryKind::kCommand ? entry.ByteSize() : 0;
-  }
+  const size_t bytes = BytesToCount(append->entries);
   return bytes == 0 || context_->space->Take(Use::kFollower, bytes) == DiskSpace::Fit::kYes;
 }
 
@@ -82,7 +98,8 @@ std::optional<Refusal> Group::WhyNoMajorityBelow(DiskLevel level, size_t bytes) 
   if (without_room.IsZero() || with_room >= needed) {
     return std::nullopt;
   }
-  return NoSpaceOn(without_room, /*is_lasting=*/freeing == 0);
+  return NoSpaceOn(without_room, /*is_lasting=*/freeing == 0,
+                   /*takes_deletes=*/!IsExhausted(without_room));
 }
 
 std::optional<Refusal> Group::TakeSpace(const WriteRequest& write) const {
@@ -114,7 +131,8 @@ std::optional<Refusal> Group::TakeSpace(const WriteRequest& write) const {
     return std::nullopt;
   }
   Refusal refusal = NoSpaceOn(
-      self_node_, fit == DiskSpace::Fit::kNo && (own.lasting || own.level == DiskLevel::kHasRoom));
+      self_node_, fit == DiskSpace::Fit::kNo && (own.lasting || own.level == DiskLevel::kHasRoom),
+      /*takes_deletes=*/own.level != DiskLevel::kExhausted);
   refusal.retry_delay_ms =
       fit == DiskSpace::Fit::kLater ? kWritesUnderWayDelayMs : refusal.retry_delay_ms;
   return refusal;
@@ -134,12 +152,15 @@ void Group::TruncateLog(raft::RaftStatus status, MonotonicTime now) {
   if (log_->ByteSize() / kLaggingLogFactor > all_bytes_max) {
     status.followers.clear();  // they get a snapshot instead
   }
+  // No flush gets past chunks whose command is incomplete, so none is asked for.
+  const raft::LogIndex storable = before_chunks_.value_or(status.last_index);
+  status.applied = std::min(status.applied, storable);
   // After the status: a snapshot that is opened from now on has all that was applied then.
   const bool sends_snapshot = slot_->snapshots_open > 0;
   const raft::LogIndex last =
       log_compaction_.Poll(status,
                            {.log_bytes = log_->ByteSize(),
-                            .last_by_size = log_->LastBefore(keep_bytes),
+                            .last_by_size = std::min(log_->LastBefore(keep_bytes), storable),
                             .flushed = context_->data->FlushedIndex(spec_.self),
                             .sends_snapshot = sends_snapshot,
                             .moves = spec_.moving && IsLeader()},

@@ -3,9 +3,12 @@
 #include <utility>
 
 #include "server/replication/applying/clients_ahead.h"
+#include "server/replication/applying/command_chunks.h"
+#include "server/replication/applying/command_keys.h"
 #include "server/replication/applying/expiry_index.h"
 #include "server/replication/feature_level.h"
 #include "server/replication/raft_groups/group.h"
+#include "server/storage/disk_space.h"
 
 namespace quorate {
 namespace {
@@ -59,7 +62,18 @@ absl::StatusOr<raft::LogIndex> Group::Propose(WriteRequest& request, MonotonicTi
       context_->feature_level >= kClientsAheadFrom && !IsGroupOfOwner(spec_.group)) {
     request.MarkRequestIdAhead();
   }
-  const auto position = node_.Propose(request.TakePayload(stamp, times_.ElapsedMicros(now)), now);
+  auto payload = request.TakePayload(stamp, times_.ElapsedMicros(now));
+  Payloads chunks = request.TakeChunks();
+  if (!chunks.empty()) {
+    AddLastChunk(*payload, &chunks);
+    request.reserved_space =
+        context_->space == nullptr ? nullptr : context_->space->Reserve(request.bytes());
+  } else if (BypassesLimits(request.command()) && !EndsTransaction(request.command())) {
+    node_.ReleaseChunks();  // a backup's snapshot or a cutover has little time, and holds up other
+                            // writes
+  }
+  const auto position =
+      chunks.empty() ? node_.Propose(std::move(payload), now) : node_.ProposeChunks(chunks, now);
   if (!position.ok()) {
     return position.status();
   }

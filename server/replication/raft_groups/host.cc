@@ -254,8 +254,9 @@ void ReplicaHostImpl::Write(GroupId group, internal::v1::Command command, CallOp
     done(InvalidField("header.request_id.client_id", "must have 16 bytes"));
     return;
   }
-  auto request =
-      std::make_shared<WriteRequest>(group, std::move(command), options, std::move(done));
+  auto request = std::make_shared<WriteRequest>(
+      group, std::move(command), options, std::move(done),
+      context_->feature_level >= kChunksFrom ? context_->options.chunks : ChunkSizes());
   request->stages.Mark(RequestStage::kHandedOver, context_->Now());
   if (request->command().feature_level() > context_->feature_level && !IsGroupOfOwner(group)) {
     request->Refuse({.reason = kv::v1::REASON_NOT_AVAILABLE_YET,

@@ -64,6 +64,7 @@ Knobs DrawKnobs(uint64_t seed, SeededRandom random) {
     knobs.read_delay_us = UniformBelow(random, 2000);
   }
   knobs.relay = Chance(random, 0.8) ? 1 : 0;
+  knobs.chunk_bytes = Chance(random, 0.25) ? 4096 : 0;
   return knobs;
 }
 

@@ -66,6 +66,27 @@ TEST_P(FillingDiskTest, AFullClusterRestartsAndIsReadAndPurged) {
   WriteKeys("config", 4, "w");
 }
 
+TEST_P(FillingDiskTest, ValuesInChunksLeaveNoPartitionStuck) {
+  CrashAll(CrashKind::kProcess);
+  cluster_.replication().chunks = {.whole_bytes_max = 64 << 10, .chunk_bytes = 16 << 10};
+  StartAll();
+  WriteKeys(kExpiring, 1, "v");
+  int stored = 0;
+  for (int key = 0; key < 40; ++key) {
+    client_.core().Put(kExpiring, KeyOf(key), std::string(1 << 20, 'v'), {.timeout = 20 * kSecond},
+                       [&stored](const auto& put) {
+                         stored += put.ok() ? 1 : 0;
+                         // One owner may have room where the others have none.
+                         EXPECT_TRUE(put.outcome != client::Outcome::kUnknown ||
+                                     GetParam() == client::Replication::kQuorum)
+                             << put.status;
+                       });
+  }
+  scheduler_.RunFor(25 * kSecond);
+  EXPECT_GT(stored, 10);
+  WriteKeys(kExpiring, 16, "v");
+}
+
 TEST_P(FillingDiskTest, DeletesMakeRoom) {
   const int stored = Fill();
   for (int key = 0; key < stored; key += 8) {
@@ -132,6 +153,8 @@ TEST_P(SnapshotWithoutRoomTest, TheReplicaIsRebuiltInPlaceOfItsOldData) {
   scheduler_.RunFor(40 * kSecond);
   StartAll();
   scheduler_.RunFor(4 * kSecond);
+  EXPECT_THAT(HealthText(), ::testing::StartsWith(
+                                "degraded: 3 of 3 nodes ready\na replica waits for a snapshot"));
   cluster_.Crash(1, CrashKind::kProcess);
   scheduler_.RunFor(30 * kSecond);
   EXPECT_THAT(HealthText(), ::testing::HasSubstr("NO DISK SPACE for any write to 1 partition"));

@@ -138,6 +138,9 @@ class Runner {
     if (knobs.open_writes_max > 0) {
       replication.pending_writes_max = knobs.open_writes_max;
     }
+    if (knobs.chunk_bytes > 0) {
+      replication.chunks = {.whole_bytes_max = 80, .chunk_bytes = knobs.chunk_bytes};
+    }
     cluster_.SetRelays(knobs.relay != 0);
     for (uint32_t node = 1; node <= cluster_.size(); ++node) {
       cluster_.machine(node).disk().SetSize(uint64_t{1} << 40);

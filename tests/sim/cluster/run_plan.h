@@ -84,6 +84,8 @@ struct Knobs {
   uint64_t relay = 1;
   // Request ids that a partition remembers; 0: as nodes do by default.
   uint64_t request_rows_max = 0;
+  // Writes over 80 bytes are logged in chunks of this size; 0: as nodes do by default.
+  uint64_t chunk_bytes = 0;
   // After the last reads an operator follows the advice of `health` and `tasks` (disaster.h).
   uint64_t advice = 0;
   // Before that, so many machines are lost for good. One is always left.

@@ -285,8 +285,11 @@ std::vector<WorkloadKind> LoadKinds() {
        .make = MakeWorkload<SlowWorkload>,
        .share = 0,
        .faults = {"slow-disk"},
-       .knobs =
-           {{"nodes", 4}, {"dead_node", 0}, {"open_writes_max", 0}, {"open_bytes_max", 256 << 10}}},
+       .knobs = {{"nodes", 4},
+                 {"dead_node", 0},
+                 {"open_writes_max", 0},
+                 {"open_bytes_max", 256 << 10},
+                 {"chunk_bytes", 0}}},
       {"many", milliseconds(25), DrawMany, MakeWorkload<ManyWorkload>, 0, faults, {}, knobs},
       {"large", milliseconds(25), DrawLarge, MakeWorkload<LargeWorkload>, 0, faults, {}, knobs}};
 }
