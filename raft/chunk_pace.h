@@ -21,9 +21,11 @@ class ChunkPace {
   static constexpr Duration kTimePerChunk = std::chrono::milliseconds(6);
   static constexpr size_t kWindowMin = 2;
   static constexpr size_t kWindowMax = 32;
+  // Any slower, and the largest value would time out on a long link.
+  static constexpr uint32_t kSlowdownMax = 4;
 
   // Divides the window, for when it is load that makes chunks take long.
-  void SlowBy(uint32_t factor) { slowdown_ = factor; }
+  void SlowBy(uint32_t factor) { slowdown_ = std::min(factor, kSlowdownMax); }
   void Add(LogIndex chunk) { chunks_.push_back(chunk); }
 
   // Lets further chunks go, now that the entries up to `done` are committed and durable here.
@@ -40,9 +42,9 @@ class ChunkPace {
       return std::nullopt;
     }
     const size_t usual =
-        std::clamp(static_cast<size_t>(shortest_.value_or(Duration(0)) / kTimePerChunk), kWindowMin,
-                   std::min(kWindowMin + finished_, kWindowMax));
-    const size_t window = std::max<size_t>(usual / slowdown_, 1);
+        std::max(static_cast<size_t>(shortest_.value_or(Duration(0)) / kTimePerChunk), kWindowMin);
+    const size_t window =
+        std::clamp<size_t>(usual / slowdown_, 1, std::min(kWindowMin + finished_, kWindowMax));
     started_.resize(std::clamp(window, started_.size(), chunks_.size()), now);
     return started_.size() < chunks_.size() ? std::optional(chunks_[started_.size()])
                                             : std::nullopt;

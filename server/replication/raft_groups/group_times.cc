@@ -69,8 +69,7 @@ absl::StatusOr<raft::LogIndex> Group::Propose(WriteRequest& request, MonotonicTi
     request.reserved_space =
         context_->space == nullptr ? nullptr : context_->space->Reserve(request.bytes());
   } else if (BypassesLimits(request.command()) && !EndsTransaction(request.command())) {
-    node_.ReleaseChunks();  // a backup's snapshot or a cutover has little time, and holds up other
-                            // writes
+    node_.ReleaseChunks();  // a backup's snapshot and a cutover have little time
   }
   const auto position =
       chunks.empty() ? node_.Propose(std::move(payload), now) : node_.ProposeChunks(chunks, now);
