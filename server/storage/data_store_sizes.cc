@@ -14,6 +14,18 @@ namespace {
 
 constexpr uint64_t kSampledKeysMin = 1024;
 
+// RocksDB gives each record in a memtable the mean size of all there, which may be far too little.
+double BytesWithRecordsOf(uint64_t record_bytes, rocksdb::DB* db, const std::string& begin,
+                          const std::string& end) {
+  const rocksdb::Range range(begin, end);
+  uint64_t in_files = 0;
+  db->GetApproximateSizes(&range, 1, &in_files).PermitUncheckedError();
+  uint64_t records = 0;
+  uint64_t by_mean = 0;
+  db->GetApproximateMemTableStats(range, &records, &by_mean);
+  return static_cast<double>(in_files + std::max(by_mean, records * record_bytes));
+}
+
 // From the first key of the range on, or from the last one back.
 absl::StatusOr<ReplicaSample> SampleOfRange(rocksdb::DB* db, const std::string& begin,
                                             const std::string& end, const SampleBounds& bounds,
@@ -29,6 +41,7 @@ absl::StatusOr<ReplicaSample> SampleOfRange(rocksdb::DB* db, const std::string& 
   const std::unique_ptr<rocksdb::Iterator> it(db->NewIterator(options));
   ReplicaSample sample;
   uint64_t bytes_read = 0;
+  uint64_t records_read = 0;
   for (backwards ? it->SeekToLast() : it->Seek(begin);
        it->Valid() && sample.keys < bounds.keys_max && bytes_read < bounds.bytes_max &&
        !(bounds.cancelled != nullptr && *bounds.cancelled);
@@ -37,6 +50,7 @@ absl::StatusOr<ReplicaSample> SampleOfRange(rocksdb::DB* db, const std::string& 
     if (!envelope.ok()) {
       return envelope.status();
     }
+    ++records_read;
     bytes_read += it->key().size() + it->value().size();
     if (!envelope->deleted && (envelope->expiry_us == 0 || envelope->expiry_us > bounds.now_us)) {
       ++sample.keys;
@@ -53,9 +67,10 @@ absl::StatusOr<ReplicaSample> SampleOfRange(rocksdb::DB* db, const std::string& 
   }
   // Overwritten and deleted records lie in both ranges, and so cancel out.
   const std::string reached = it->key().ToString();
-  const auto read = static_cast<double>(backwards ? ApproximateBytesOf(db, reached, end)
-                                                  : ApproximateBytesOf(db, begin, reached));
-  const auto all = static_cast<double>(ApproximateBytesOf(db, begin, end));
+  const uint64_t each = bytes_read / std::max<uint64_t>(records_read, 1);
+  const double read = backwards ? BytesWithRecordsOf(each, db, reached + '\0', end)
+                                : BytesWithRecordsOf(each, db, begin, reached);
+  const double all = BytesWithRecordsOf(each, db, begin, end);
   const double scale = read == 0 ? 1 : std::max(1.0, all / read);
   sample.keys = static_cast<uint64_t>(static_cast<double>(sample.keys) * scale);
   sample.bytes = static_cast<uint64_t>(static_cast<double>(sample.bytes) * scale);

@@ -243,8 +243,7 @@ void DiskSpace::Measure() {
   }
 }
 
-// RocksDB does not count blobs when it decides whether a compaction fits, and one may move them
-// all.
+// A compaction may move all blobs, but RocksDB does not count them when it checks for room.
 bool DiskSpace::HasRoomForBlobs() const {
   const Tracked& log = stores_[static_cast<size_t>(Store::kLog)];
   const int64_t units = kLevelUnits[0] + (uses_blobs_ ? 0 : kRecoveryUnits);
@@ -484,6 +483,11 @@ uint64_t DiskSpace::KeptLogBytesMax() const {
   return unit_ == 0 ? UINT64_MAX
                     : static_cast<uint64_t>(state().level == DiskLevel::kHasRoom ? capacity_ / 16
                                                                                  : unit_.load());
+}
+
+bool DiskSpace::NeedsSpace() const {
+  constexpr int64_t kRoomForAnyWrite = int64_t{192} << 20;
+  return state().level != DiskLevel::kHasRoom || (room_ < kRoomForAnyWrite && IsOverHalfFull());
 }
 
 bool DiskSpace::IsOverHalfFull() const {

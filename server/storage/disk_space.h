@@ -57,8 +57,7 @@ class DiskSpace {
   void Refresh();
   // Counts a write of this size to both stores, if it fits. kLater: others are still under way.
   [[nodiscard]] Fit Take(Use use, size_t bytes);
-  // Keeps new values out of the room for a write that reaches the disk slowly, while the result
-  // lives.
+  // Keeps room for a write that reaches the disk slowly, for as long as the result lives.
   [[nodiscard]] std::shared_ptr<void> Reserve(size_t bytes);
   // Reports a write to the data store, which may be far larger than its command.
   void NoteApplied(size_t bytes);
@@ -75,6 +74,8 @@ class DiskSpace {
   [[nodiscard]] uint64_t KeptLogBytesMax() const;
   // Returns whether a second copy of the data would not fit.
   [[nodiscard]] bool IsOverHalfFull() const;
+  // Returns whether writes may be waiting for space. On a small disk, large ones do at any level.
+  [[nodiscard]] bool NeedsSpace() const;
 
  private:
   class Watchdog;

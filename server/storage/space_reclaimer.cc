@@ -57,7 +57,7 @@ void SpaceReclaimer::Poll() {
     return;
   }
   const MonotonicTime begun = parts_.clock->Now();
-  is_urgent_ = parts_.space->state().level != DiskLevel::kHasRoom;
+  is_urgent_ = parts_.space->NeedsSpace();
   if (begun >= next_full_poll_ || is_urgent_) {
     FlushOldData();
     CompactLog();

@@ -221,6 +221,19 @@ TEST_F(SpaceReclaimerTest, AnIdleGroupKeepsNoBlobFileOfAnotherOnTheDisk) {
   EXPECT_EQ(log_->OpenGroup(GroupId(4), kKept, {}).value()->LastIndex(), raft::LogIndex(1));
 }
 
+TEST_F(SpaceReclaimerTest, ASampleIsNotMisledBySmallRecordsInMemory) {
+  Fill(kKept);
+  ASSERT_TRUE(data_->Flush().ok());
+  ApplyBatch batch;
+  for (int i = 0; i < 10'000; ++i) {
+    batch.PutValue(i < 10 ? kKept : kEmptied, std::to_string(i),
+                   {.version = Version::Make(1, 1), .value = i < 10 ? Incompressible() : ""});
+  }
+  ASSERT_TRUE(data_->Apply(batch).ok());
+  EXPECT_NEAR(static_cast<double>(data_->Sample(kKept, {.keys_max = 8})->keys), kValues,
+              kValues * 0.2);
+}
+
 TEST_F(SpaceReclaimerTest, ASampleCountsASmallReplicaAndEstimatesALargeOne) {
   Fill(kKept);
   ASSERT_TRUE(data_->Flush().ok());

@@ -96,6 +96,15 @@ TEST_P(FillingDiskTest, DeletesMakeRoom) {
   EXPECT_TRUE(PutLarge(stored).ok());
 }
 
+TEST_P(FillingDiskTest, DeletesMakeRoomForLargeValuesBeforeTheDiskIsLow) {
+  WriteKeys(kExpiring, 420, std::string(kValueBytes, 'v'));
+  for (int key = 0; key < 420; ++key) {
+    ASSERT_TRUE(Remove(KeyOf(key)).ok()) << key;
+  }
+  scheduler_.RunFor(3 * kSecond);
+  EXPECT_GT(Disk(1).FreeBytes(), kDiskBytes * 6 / 10);
+}
+
 TEST_P(FillingDiskTest, ACompactionThatDoesNotFitLeavesNothingBehind) {
   const int stored = Fill();
   for (int key = 0; key < stored; key += 16) {
