@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "gmock/gmock.h"
 #include "server/storage/faulty_file_system.h"
 #include "server/storage/log_store.h"
 #include "server/storage/test_folder.h"
@@ -69,6 +70,32 @@ TEST_P(DiskFaultsTest, full_disk_refuses_then_recovers) {
 }
 
 INSTANTIATE_TEST_SUITE_P(BytesThatFit, DiskFaultsTest, ::testing::Values(0, 1, 7, 20, 60));
+
+TEST(FullDiskInTheBackgroundTest, AFlushStopsTheStoreAndACompactionDoesNot) {
+  const TestFolder folder;
+  const auto disk = std::make_shared<FaultyFileSystem>();
+  const std::unique_ptr<rocksdb::Env> env = rocksdb::NewCompositeEnv(disk);
+  const StoreOptions options{.path = folder.Sub("log"), .env = env.get()};
+  {
+    const auto store = LogStore::Open(options).value();
+    const auto log = OpenLogOf(*store).value();
+    ASSERT_TRUE(WriteEntry(*store, 1).ok() && store->rocks()->Flush({}).ok());
+    disk->SetSpace(200);
+    rocksdb::ColumnFamilyMetaData files;
+    store->rocks()->GetColumnFamilyMetaData(&files);
+    EXPECT_TRUE(
+        store->rocks()->CompactFiles({}, {files.levels[0].files.at(0).name}, 1).IsNoSpace());
+    disk->SetSpace(FaultyFileSystem::kEndless);
+    LogAppend blob = EntryAppend(2);
+    blob.entries[0].payload = std::make_shared<const std::string>(1 << 20, 'v');
+    ASSERT_EQ(store->Append({&blob, 1}), absl::OkStatus());
+    disk->SetSpace(200);
+    EXPECT_THAT(store->rocks()->Flush({}).ToString(), ::testing::HasSubstr("o space"));
+    disk->SetSpace(FaultyFileSystem::kEndless);
+    EXPECT_FALSE(WriteEntry(*store, 3).ok());
+  }
+  EXPECT_EQ(OpenLogOf(*LogStore::Open(options).value()).value()->LastIndex(), raft::LogIndex(2));
+}
 
 // Who were told that the store is damaged would throw a sound folder away.
 TEST(UnreadableDiskTest, IsNotTakenForADamagedOne) {

@@ -473,7 +473,8 @@ absl::Status DiskSpace::CompactOnce(Tracked& tracked, const std::string& begin,
   }
   watchdog_bytes_ = 0;
   Refresh();
-  if (!stopped_ && (status.IsCompactionTooLarge() || status.IsManualCompactionPaused())) {
+  if (!stopped_ &&
+      (status.IsCompactionTooLarge() || status.IsManualCompactionPaused() || status.IsNoSpace())) {
     return absl::ResourceExhaustedError("the disk has no room for the compaction's output");
   }
   return StatusFromRocks(status, "compact");

@@ -22,9 +22,16 @@
 namespace quorate {
 namespace {
 
-// Stops RocksDB from resuming after a full disk, which it does despite max_bgerror_resume_count.
-class NoAutoRecovery final : public rocksdb::EventListener {
+class FullDiskPolicy final : public rocksdb::EventListener {
  public:
+  // Another program may take the space that a compaction counted on. Its input is still whole, so
+  // the store goes on. RocksDB deletes the output and tries again later.
+  void OnBackgroundError(rocksdb::BackgroundErrorReason reason, rocksdb::Status* error) override {
+    if (reason == rocksdb::BackgroundErrorReason::kCompaction && error->IsNoSpace()) {
+      *error = rocksdb::Status::OK();
+    }
+  }
+  // After any other write, RocksDB would resume despite max_bgerror_resume_count.
   void OnErrorRecoveryBegin(rocksdb::BackgroundErrorReason /*reason*/, rocksdb::Status /*error*/,
                             bool* auto_recovery) override {
     *auto_recovery = false;
@@ -68,7 +75,7 @@ rocksdb::Options CommonOptions(const StoreOptions& options) {
   rocks.paranoid_checks = true;
   // RocksDB must not go on by itself after a failed write or flush: what the disk holds is unknown.
   rocks.max_bgerror_resume_count = 0;
-  rocks.listeners.push_back(std::make_shared<NoAutoRecovery>());
+  rocks.listeners.push_back(std::make_shared<FullDiskPolicy>());
   rocks.write_buffer_size = options.write_buffer_bytes;
   // The pools have threads for both stores, so that neither waits for the other.
   rocks.max_background_compactions = static_cast<int>(options.compaction_jobs);

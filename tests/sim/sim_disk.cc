@@ -316,6 +316,7 @@ uint64_t SimDisk::FreeBytes() const {
 }
 
 void SimDisk::LeaveFree(std::optional<uint64_t> bytes) {
+  squeezed_at_ = scheduler_->Now();
   foreign_bytes_ = 0;
   foreign_bytes_ = FreeBytes() - std::min(FreeBytes(), bytes.value_or(UINT64_MAX));
 }
@@ -332,7 +333,8 @@ DiskError SimDisk::Append(uint64_t life, const std::string& path, Inode& file,
   // Counting the files is not worth it until that much has been written at all.
   if (size_ != 0 && foreign_bytes_ + (2 * counts_.bytes_written) + bytes.size() > size_ &&
       bytes.size() > FreeBytes()) {
-    ++counts_.writes_without_space;
+    const bool is_news = scheduler_->Now() - squeezed_at_ < std::chrono::seconds(1);
+    counts_.writes_without_space += is_news && path.ends_with(".sst") ? 0 : 1;
     return DiskError::kNoSpace;
   }
   ++counts_.writes;

@@ -75,6 +75,7 @@ struct DiskCounts {
   uint64_t bytes_read = 0;
   uint64_t writes = 0;
   uint64_t bytes_written = 0;
+  // This omits table files just after LeaveFree, when the node cannot have noticed yet.
   uint64_t writes_without_space = 0;
   uint64_t syncs = 0;
   uint64_t lied_syncs = 0;  // of files: reported success and made nothing durable
@@ -242,6 +243,7 @@ class SimDisk {
   Duration extra_log_sync_{};
   uint64_t size_ = 0;
   uint64_t foreign_bytes_ = 0;
+  MonotonicTime squeezed_at_{};
   uint64_t life_ = 1;
   bool frozen_ = false;
   uint64_t crash_in_ = 0;

@@ -25,9 +25,9 @@ IOStatus ToStatus(DiskError error, const std::string& path) {
     case DiskError::kIo:
       return IOStatus::IOError(path, "simulated I/O error");
     case DiskError::kNoSpace:
-      // Not IOStatus::NoSpace: on that RocksDB starts a thread of its own that polls for space on
-      // the real clock.
-      return IOStatus::IOError(path, "simulated: no space left on device");
+      // After a NoSpace in its log, a RocksDB without our options polls on the real clock.
+      return path.ends_with(".sst") ? IOStatus::NoSpace(path, "simulated")
+                                    : IOStatus::IOError(path, "simulated: no space left on device");
     case DiskError::kDead:
       return IOStatus::IOError(path, "the simulated process is dead");
     case DiskError::kLocked:
