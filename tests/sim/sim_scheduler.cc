@@ -66,7 +66,7 @@ bool SimScheduler::RunOne() {
     running_ = true;
     event.task();
     running_ = false;
-    taken_ = Duration::zero();
+    last_.taken = std::exchange(taken_, Duration::zero());
   }
   if (after_event_) {
     after_event_();

@@ -74,6 +74,7 @@ class SimScheduler {
   struct Happening {
     const char* label = "";
     uint32_t node = kNoNode;
+    Duration taken{};  // once it has ended
   };
   [[nodiscard]] const Happening& last() const { return last_; }
 

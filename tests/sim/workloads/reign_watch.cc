@@ -27,6 +27,10 @@ void ReignWatch::AfterEvent(Duration now) {
   } else if (event.node != kNoNode && (label == "worker" || label == "apply")) {
     LookAt(event.node, now);
   }
+  // An overloaded worker appends nothing meanwhile, so its log does not show that it is behind.
+  if (label == "worker" && event.taken > kExpiryCommitMax) {
+    busy_until_[event.node] = std::max(busy_until_[event.node], now + event.taken);
+  }
   if (clock_changes_ != cluster_->counts().clock_changes) {
     clock_changes_ = cluster_->counts().clock_changes;
     NoteRates();
@@ -107,7 +111,8 @@ void ReignWatch::NoteKeepingUp(uint64_t group, Leader* leader, Duration now) {
     leader->awaited = replica.applied >= replica.last ? 0 : replica.last;
     leader->awaited_since = now;
   }
-  if (slow || replica.hands_over || !cluster_->IsWell(leader->machine)) {
+  if (slow || now < busy_until_[leader->machine] || replica.hands_over ||
+      !cluster_->IsWell(leader->machine)) {
     leader->keeps_up_since = now;
   }
   const Duration from = leader->keeps_up_since + kKeptUpMin;

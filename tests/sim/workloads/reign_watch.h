@@ -57,6 +57,7 @@ class ReignWatch {
   ExpiryRun* const run_;
   std::vector<std::map<uint64_t, Replica>> machines_;  // by group
   std::map<uint64_t, Leader> leaders_;                 // of the highest term, by group
+  std::map<uint32_t, Duration> busy_until_;            // the end of each machine's latest long task
   uint64_t lives_ = 0;
   uint64_t clock_changes_ = 0;
   Duration next_step_{};
