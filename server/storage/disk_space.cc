@@ -420,18 +420,21 @@ bool DiskSpace::IsOutOfRoom() const {
          std::cmp_less(space.free_bytes, memtable_bytes_ + watchdog_bytes_);
 }
 
-absl::Status DiskSpace::Compact(Store store, const std::string& begin, const std::string& end) {
+absl::Status DiskSpace::Compact(Store store, const std::string& begin, const std::string& end,
+                                uint64_t deleted_bytes) {
   Tracked& tracked = stores_[static_cast<size_t>(store)];
   // The first pass deletes blob files without a live entry, and so makes room for the second.
-  const absl::Status status = CompactOnce(tracked, begin, end, /*moves_blobs=*/false);
+  const absl::Status status =
+      CompactOnce(tracked, begin, end, deleted_bytes, /*moves_blobs=*/false);
   return status.ok() && ReadRocksProperty(tracked.db,
                                           rocksdb::DB::Properties::kLiveBlobFileGarbageSize) > 0
-             ? CompactOnce(tracked, begin, end, /*moves_blobs=*/true)
+             ? CompactOnce(tracked, begin, end, 0, /*moves_blobs=*/true)
              : status;
 }
 
 absl::Status DiskSpace::CompactOnce(Tracked& tracked, const std::string& begin,
-                                    const std::string& end, bool moves_blobs) {
+                                    const std::string& end, uint64_t deleted_bytes,
+                                    bool moves_blobs) {
   const MutexLock lock(&compact_mutex_);
   watchdog_bytes_ = std::clamp(room_ / 2, kWatchdogUnitsMin * unit_, kWatchdogUnitsMax * unit_);
   const auto run = [&](const rocksdb::Slice& from, const rocksdb::Slice& to) {
@@ -459,7 +462,8 @@ absl::Status DiskSpace::CompactOnce(Tracked& tracked, const std::string& begin,
                                : rocksdb::Status::CompactionTooLarge();
   // RocksDB expects as much output as input, but here most of the input is deleted.
   if (status.IsCompactionTooLarge() && room_ > kWatchdogUnitsMin * unit_) {
-    if (std::cmp_greater(BytesInFirstLevels(tracked.db), room_ - watchdog_bytes_)) {
+    if (std::cmp_greater(BytesInFirstLevels(tracked.db),
+                         room_ - watchdog_bytes_ + static_cast<int64_t>(deleted_bytes))) {
       ShrinkFirstLevels(tracked.db, static_cast<uint64_t>(unit_), stopped_);
     }
     Force(&tracked, true);

@@ -67,7 +67,9 @@ class DiskSpace {
   // Returns the incarnations for which that check has kept failing. Call it every few seconds.
   [[nodiscard]] std::set<uint64_t> ReplicasWithoutRoom();
   // Compacts a range, or with an empty `end` the whole store, and gives up before the disk is full.
-  absl::Status Compact(Store store, const std::string& begin, const std::string& end);
+  // `deleted_bytes` is how much of the range is known to be deleted.
+  absl::Status Compact(Store store, const std::string& begin, const std::string& end,
+                       uint64_t deleted_bytes = 0);
 
   [[nodiscard]] DiskState state() const { return state_.load(std::memory_order_relaxed); }
   // Returns how much all Raft logs together should keep of the entries that are applied.
@@ -94,7 +96,7 @@ class DiskSpace {
   [[nodiscard]] uint64_t CompactionBytesMax(const Tracked& store) const;
   void LimitCompactions();
   absl::Status CompactOnce(Tracked& tracked, const std::string& begin, const std::string& end,
-                           bool moves_blobs);
+                           uint64_t deleted_bytes, bool moves_blobs);
   void Force(Tracked* store, bool forced);
   // Returns whether Compact has used all the room that it may.
   [[nodiscard]] bool IsOutOfRoom() const;

@@ -25,9 +25,11 @@ namespace {
 class FullDiskPolicy final : public rocksdb::EventListener {
  public:
   // Another program may take the space that a compaction counted on. Its input is still whole, so
-  // the store goes on. RocksDB deletes the output and tries again later.
+  // the store goes on. RocksDB deletes the output and tries again later. CompactFiles reports a
+  // failed write of the manifest under the same reason.
   void OnBackgroundError(rocksdb::BackgroundErrorReason reason, rocksdb::Status* error) override {
-    if (reason == rocksdb::BackgroundErrorReason::kCompaction && error->IsNoSpace()) {
+    if (reason == rocksdb::BackgroundErrorReason::kCompaction && error->IsNoSpace() &&
+        error->ToString().find("MANIFEST") == std::string::npos) {
       *error = rocksdb::Status::OK();
     }
   }

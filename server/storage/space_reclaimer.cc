@@ -15,6 +15,9 @@ namespace quorate {
 namespace {
 
 constexpr int kRestPerWork = 9;
+constexpr Duration kRestWithoutSpaceMax = std::chrono::seconds(10);
+// The changes of many partitions add up, though values lie between them.
+constexpr uint64_t kChangesGainMin = uint64_t{256} << 10;
 constexpr int kPollsUnflushedMax = 4;
 // RocksDB soon compacts by itself a log store that gets more records between two full polls.
 constexpr uint64_t kIdleLogRecords = 60'000;
@@ -33,6 +36,11 @@ std::string ValuesEnd(ReplicaId replica) { return RecordKindEnd(replica, RecordK
 std::pair<std::string, std::string> RangeOfDeletions(ReplicaId replica, uint64_t values) {
   return values >= DataStore::kAllRemoved ? std::pair(ReplicaBegin(replica), ReplicaEnd(replica))
                                           : std::pair(ValuesBegin(replica), ValuesEnd(replica));
+}
+
+bool HasSnapshotBefore(rocksdb::DB* db, uint64_t sequence) {
+  const uint64_t oldest = ReadRocksProperty(db, rocksdb::DB::Properties::kOldestSnapshotSequence);
+  return oldest != 0 && oldest < sequence;
 }
 
 uint64_t MemoryBytesOf(rocksdb::DB* db) {
@@ -63,14 +71,18 @@ void SpaceReclaimer::Poll() {
     CompactLog();
     CompactInherited();
     CompactReplicas(/*thorough=*/true);
+    CompactDroppedChanges();
     next_full_poll_ = parts_.clock->Now() + kFullPollInterval;
   } else {
     CompactReplicas(/*thorough=*/false);
   }
   const MonotonicTime now = parts_.clock->Now();
-  parts_.loop->PostAt(
-      now + std::max(kPollInterval, (is_urgent_ ? 1 : kRestPerWork) * (now - begun)),
-      [this] { Poll(); });
+  const Duration work = now - begun;
+  const Duration rest_max = !parts_.space->NeedsSpace() ? Duration::max()
+                            : is_urgent_                ? work
+                                                        : std::max(work, kRestWithoutSpaceMax);
+  parts_.loop->PostAt(now + std::max(kPollInterval, std::min(kRestPerWork * work, rest_max)),
+                      [this] { Poll(); });
 }
 
 void SpaceReclaimer::FlushOldData() {
@@ -178,9 +190,7 @@ void SpaceReclaimer::CompactReplicas(bool thorough) {
     if ((has_grown || (is_urgent_ && !deletions.estimated_urgently)) && !stopped_) {
       deletions.gain = GainOf(replica, &deletions);
     }
-    if (const uint64_t oldest =
-            ReadRocksProperty(db, rocksdb::DB::Properties::kOldestSnapshotSequence);
-        (thorough || is_awaited) && oldest != 0 && oldest < deletions.sequence) {
+    if ((thorough || is_awaited) && HasSnapshotBefore(db, deletions.sequence)) {
       continue;
     }
     const auto [begin, end] = RangeOfDeletions(replica, deletions.values);
@@ -205,6 +215,33 @@ uint64_t SpaceReclaimer::GainMin() const {
   return std::min(kGainMin, parts_.space->KeptLogBytesMax() / 2);
 }
 
+void SpaceReclaimer::CompactDroppedChanges() {
+  DataStore& data = *parts_.data;
+  // A snapshot that lasts may still hold them.
+  const uint64_t last_poll = std::exchange(data_sequence_, data.rocks()->GetLatestSequenceNumber());
+  if (!parts_.space->NeedsSpace() || HasSnapshotBefore(data.rocks(), last_poll)) {
+    return;
+  }
+  std::vector<Span> spans;
+  for (const ReplicaId replica : data.ListReplicas().value_or(std::vector<ReplicaId>())) {
+    if (data.ApproximateChangeBytes(replica) == 0) {
+      continue;
+    }
+    if (const auto meta = data.ReadMeta(data.Snapshot(), replica); meta.ok()) {
+      const std::string begin = RecordKey(replica, RecordKind::kChanges, "");
+      const std::string end = ChangesKey(
+          replica, meta->has_history() ? meta->history().after_stamp() : meta->last_stamp());
+      AddSpan({.begin = begin, .end = end, .gain = ApproximateBytesOf(data.rocks(), begin, end)},
+              &spans);
+    }
+  }
+  for (const Span& span : spans) {
+    if (!stopped_ && span.gain >= std::min(GainMin(), kChangesGainMin)) {
+      Compact(data.rocks(), span);
+    }
+  }
+}
+
 void SpaceReclaimer::CompactLog() {
   rocksdb::DB* const db = parts_.log->rocks();
   const uint64_t sequence = db->GetLatestSequenceNumber();
@@ -220,16 +257,19 @@ void SpaceReclaimer::CompactLog() {
 
 bool SpaceReclaimer::Compact(rocksdb::DB* db, const Span& span) {
   const uint64_t before = HeldBytesOf(db);
-  const absl::Status status = parts_.space->Compact(
-      db == parts_.log->rocks() ? DiskSpace::Store::kLog : DiskSpace::Store::kData, span.begin,
-      span.end);
-  is_urgent_ = is_urgent_ && (status.ok() || db == parts_.log->rocks());
+  const bool is_log = db == parts_.log->rocks();
+  // The first try counts on the gain, and the next takes the slow way that needs less room.
+  const absl::Status status =
+      parts_.space->Compact(is_log ? DiskSpace::Store::kLog : DiskSpace::Store::kData, span.begin,
+                            span.end, is_log || lacked_room_ ? 0 : span.gain);
+  lacked_room_ = is_log ? lacked_room_ : !status.ok();
+  is_urgent_ = is_urgent_ && (status.ok() || is_log);
   if (absl::IsResourceExhausted(status)) {
     LogInfo("space_reclaimer/lacks_room",
             {{"gain_bytes", span.gain}, {"needs_free_bytes", span.bytes}});
     return false;
   }
-  LogInfo("space_reclaimer/compacted", {{"store", db == parts_.log->rocks() ? "log" : "data"},
+  LogInfo("space_reclaimer/compacted", {{"store", is_log ? "log" : "data"},
                                         {"bytes_before", before},
                                         {"bytes_after", HeldBytesOf(db)},
                                         {"result", status.ToString()}});

@@ -30,7 +30,8 @@ class LogStore;
 // Tombstones slow down scans, and a queue leaves thousands. So every second it also compacts
 // replicas that have deleted a fifth of their keys and at least kTombstonesMany. Other compactions
 // must gain kGainMin. It works at most a tenth of the time. While the disk is short of space, it
-// does all of this every second, for smaller gains, and up to half of the time.
+// does all of this every second, for smaller gains, and up to half of the time. It then also
+// compacts the changes that are no longer kept.
 //
 // Owned by the node. It must outlive its loop, which it blocks during a compaction.
 class SpaceReclaimer {
@@ -86,6 +87,7 @@ class SpaceReclaimer {
   // Estimates the bytes that compacting the replica would free, or 0 if too small a share.
   [[nodiscard]] uint64_t GainOf(ReplicaId replica, Deletions* deletions) const;
   [[nodiscard]] uint64_t GainMin() const;
+  void CompactDroppedChanges();
   void CompactLog();
   bool Compact(rocksdb::DB* db, const Span& span);
 
@@ -94,11 +96,13 @@ class SpaceReclaimer {
   MonotonicTime next_full_poll_;
   std::map<ReplicaId, Deletions> deletions_;
   std::optional<std::vector<Span>> inherited_;  // still to compact; unset until the first search
-  bool is_urgent_ = false;  // in this poll, space is short and no compaction of data has failed
+  bool is_urgent_ = false;    // in this poll, space is short and no compaction of data has failed
+  bool lacked_room_ = false;  // for the last compaction of data
   int polls_unflushed_ = 0;
-  uint64_t memory_bytes_ = 0;  // the data store's memtable size at the last full poll
-  uint64_t log_sequence_ = 0;  // the log store's sequence number at the last full poll
-  uint64_t log_excess_ = 0;    // the log store's overhead that the last compaction left
+  uint64_t memory_bytes_ = 0;   // the data store's memtable size at the last full poll
+  uint64_t log_sequence_ = 0;   // the log store's sequence number at the last full poll
+  uint64_t data_sequence_ = 0;  // the data store's
+  uint64_t log_excess_ = 0;     // the log store's overhead that the last compaction left
 };
 
 }  // namespace quorate

@@ -100,6 +100,7 @@ void Group::UpdateSpec(ReplicaSpec spec) {
     publisher_.PublishLease(spec, std::nullopt);
   }
   spec_ = std::move(spec);
+  agings_since_changes_ = spec_.changes_ms == 0 ? agings_since_changes_ : 0;
   membership_.OnNewSpec();
   leadership_.OnNewSpec();
   if (MustStayAwake()) {
@@ -177,6 +178,7 @@ void Group::Maintain(MonotonicTime now) {
   }
   if (InService()) {
     TruncateLog(status, now);
+    AgeChangesIfSpaceIsShort(now);
   }
 }
 
@@ -201,7 +203,10 @@ std::optional<Refusal> Group::WhyNotServed() const {
 
 std::optional<Refusal> Group::WhyNotWritten(const WriteRequest& write) const {
   if (auto refusal = WhyNotServed(); refusal || BypassesLimits(write.command())) {
-    return refusal;
+    // A backup begins with a probe, and should learn why that would never be committed.
+    const bool is_probe = write.command().has_pause() &&
+                          write.command().pause().kind() == internal::v1::PauseCommand::KIND_PROBE;
+    return !refusal && is_probe ? WhyNoMajorityBelow(DiskLevel::kExhausted, 0) : refusal;
   }
   if (lock_waiters_.HoldsBack(write)) {
     return Refusal{.reason = kv::v1::REASON_CONFLICT, .message = "other requests wait for a key"};

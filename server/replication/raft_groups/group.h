@@ -142,6 +142,7 @@ class Group : public std::enable_shared_from_this<Group> {
   // Logs the group time before a transfer, since the target may have started after the last
   // command.
   void LogTime(MonotonicTime now);
+  void AgeChangesIfSpaceIsShort(MonotonicTime now);
   void NoteReceived(const raft::Ready& ready, MonotonicTime now);
 
   // Parts of Flush.
@@ -177,6 +178,7 @@ class Group : public std::enable_shared_from_this<Group> {
   std::optional<raft::LogIndex> fence_index_;
   int ticks_ = 0;
   MonotonicTime leader_heard_;
+  int agings_since_changes_ = 0;  // entries of AgeChangesIfSpaceIsShort since changes were kept
 
   CommandTimes times_;
   ExpiryPace expiry_;

@@ -3,6 +3,7 @@
 
 #include "server/replication/applying/command_chunks.h"
 #include "server/replication/applying/command_keys.h"
+#include "server/replication/feature_level.h"
 #include "server/replication/no_space.h"
 #include "server/replication/permanent_replica.h"
 #include "server/replication/raft_groups/group.h"
@@ -64,6 +65,23 @@ void Group::OnImpairedChanged(MonotonicTime now) {
   if (InService() && ImpairmentOf(*impaired_, self_node_).disk.level != DiskLevel::kHasRoom) {
     TruncateLog(node_.Status(), now);  // a quiet group's turn may be minutes away
   }
+}
+
+// Replicas drop old changes when they apply an entry, and full disks may let no write in.
+void Group::AgeChangesIfSpaceIsShort(MonotonicTime now) {
+  const std::chrono::milliseconds idle_max(std::max<uint64_t>(5000, spec_.changes_ms / 8));
+  constexpr int kAgingsSinceChangesMax = 3;  // a follower may hear late that none are kept
+  const auto is_short = [this](const auto& member) {
+    return ImpairmentOf(*impaired_, member.second).disk.level != DiskLevel::kHasRoom;
+  };
+  if (impaired_->empty() || !IsLeader() || spec_.group.IsZero() || spec_.owner ||
+      pause_.HoldsWrites() || context_->feature_level < kExpiryFrom ||
+      now < times_.last_at() + idle_max || agings_since_changes_ == kAgingsSinceChangesMax ||
+      std::ranges::none_of(spec_.members, is_short) || IsExhausted(self_node_) ||
+      WhyNoMajorityBelow(DiskLevel::kExhausted, 0)) {
+    return;
+  }
+  agings_since_changes_ += ProposeExpire(0, now).ok() && spec_.changes_ms == 0 ? 1 : 0;
 }
 
 bool Group::IsExhausted(NodeId node) const {

@@ -5,6 +5,8 @@
 #include "gtest/gtest.h"
 #include "proto/error_detail.h"
 #include "tests/sim/cluster/operated_nodes.h"
+#include "tests/sim/cluster/sim_backup.h"
+#include "tools/kvctl/backup/backup_writer.h"
 #include "tools/kvctl/backup/restore.h"
 
 namespace quorate::sim {
@@ -85,6 +87,38 @@ TEST_P(FillingDiskTest, ValuesInChunksLeaveNoPartitionStuck) {
   scheduler_.RunFor(25 * kSecond);
   EXPECT_GT(stored, 10);
   WriteKeys(kExpiring, 16, "v");
+}
+
+TEST_P(FillingDiskTest, EndingABackupFreesItsChanges) {
+  kv::v1::RegisterBackupRequest job;
+  job.set_job_id(1);
+  ASSERT_TRUE(Send(job).ok());
+  const auto overwrite = [this] {
+    return Write("config", "hot", std::string(kValueBytes, 'v')).ok();
+  };
+  for (size_t written = 0; overwrite(); written += kValueBytes) {
+    ASSERT_LT(written, kDiskBytes);
+  }
+  job.set_end(true);
+  ASSERT_TRUE(Send(job).ok());
+  scheduler_.RunFor(15 * kSecond);
+  for (uint32_t machine = 1; machine <= 3; ++machine) {
+    EXPECT_GT(Disk(machine).FreeBytes(), kDiskBytes * 8 / 10);
+  }
+  EXPECT_TRUE(overwrite());
+}
+
+TEST_P(FillingDiskTest, ABackupNamesExhaustedDisks) {
+  for (uint32_t machine = 1; machine <= 3; ++machine) {
+    Disk(machine).LeaveFree(700 << 10);
+  }
+  scheduler_.RunFor(8 * kSecond);
+  terminal_.Run([](kvctl::ClusterLink& link) {
+    MemoryStore store;
+    EXPECT_THAT(
+        kvctl::BackupWriter(&link, &store, {.names = {"config"}}).Save().status().ToString(),
+        ::testing::HasSubstr("disk"));
+  });
 }
 
 TEST_P(FillingDiskTest, DeletesMakeRoom) {

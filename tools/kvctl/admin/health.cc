@@ -244,7 +244,8 @@ std::string WaysToMakeRoom(const client::NodeStatus& status) {
   if (!status.disk_exhausted) {
     text += "delete keys, ";
     text += status.change_bytes > used / 100
-                ? fmt::format("shorten --changes (they take {}), ", BytesText(status.change_bytes))
+                ? fmt::format("end backup jobs or shorten --changes (they take {}), ",
+                              BytesText(status.change_bytes))
                 : "";
   }
   if (status.disk_bytes < used / 2) {
