@@ -69,7 +69,9 @@ size_t LowestLimit(const std::string& root, const std::string& self_cgroup,
 }
 
 size_t MemoryLimitIn(const std::string& directory, bool version_2) {
-  return NumberIn(directory + (version_2 ? "memory.max" : "memory.limit_in_bytes"));
+  // Above memory.high, the kernel slows the process almost to a halt.
+  return version_2 ? Lower(NumberIn(directory + "memory.max"), NumberIn(directory + "memory.high"))
+                   : NumberIn(directory + "memory.limit_in_bytes");
 }
 
 size_t CoreLimitIn(const std::string& directory, bool version_2) {

@@ -40,6 +40,8 @@ TEST(ProcessMemoryTest, LowestControlGroupLimitCounts) {
   // As a container sees it: its own group is the root, the path is the host's.
   Write(root + "/memory.max", "500000\n");
   EXPECT_EQ(ControlGroupLimit(root, "0::/of/the/host\n"), 500'000U);
+  Write(root + "/pod/memory.high", "400000\n");
+  EXPECT_EQ(ControlGroupLimit(root, "0::/pod/box\n"), 400'000U);
   // Version 1.
   Write(root + "/memory/a/memory.limit_in_bytes", "7000\n");
   EXPECT_EQ(ControlGroupLimit(root, "4:cpu:/a\n7:memory:/a\n"), 7000U);
