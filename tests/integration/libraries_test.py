@@ -385,7 +385,7 @@ class SecuredTest(access_test.Secured):
                        {"outcome": "not-done", "message": lambda text: "TLS" in text})
                 expect(self.driver(library, ca_file="ca.crt"), "k", put, refused("NO_NAME"))
                 expect(self.driver(library, ca_file="ca.crt", cert_file="admin.crt", key_file="admin.key"), "k", put)
-                with open(self.certs.path("own.token"), "w", encoding="ascii") as file:
+                with open(self.certs.path("own.token"), "w", encoding="utf-8-sig") as file:
                     file.write(self.token("reader") + "\n")
                 driver = self.driver(library, ca_file="ca.crt", token_file="own.token")
                 expect(driver, "k", one("get", "a"), {"value": "2"})

@@ -70,4 +70,4 @@ class Credentials:
     def _read_token(self) -> None:
         self._read_at = now()
         if self._token_file is not None:
-            self._metadata = _metadata_of(pathlib.Path(self._token_file).read_text(encoding="utf-8"))
+            self._metadata = _metadata_of(pathlib.Path(self._token_file).read_text(encoding="utf-8-sig"))
