@@ -4,6 +4,7 @@
 #include <cmath>
 #include <cstdint>
 #include <limits>
+#include <set>
 #include <utility>
 
 #include "common/encoding.h"
@@ -19,8 +20,9 @@ using OperationKind = kv::v1::BatchOperation::KindCase;
 using Ttl = std::optional<std::chrono::milliseconds>;
 
 constexpr uint64_t kTtlTextMsMax = 3'155'760'000'000;  // 100 years
+constexpr size_t kLineKeyspaceBytesMax = 4096;
 constexpr size_t kVersionBytes = 16;
-// A parsed value takes many times the memory of its text. No valid line has nearly as many.
+// No valid line has nearly as many.
 constexpr size_t kLineValuesMax = 64;
 
 constexpr std::pair<const char*, OperationKind> kBatchOps[] = {
@@ -174,18 +176,55 @@ absl::Status TakeOperation(Json& json, OperationKind kind, kv::v1::BatchOperatio
   }
 }
 
-// Counts the commas and opening brackets outside strings.
-size_t ValuesIn(std::string_view line) {
-  size_t values = 0;
-  bool quoted = false;
-  for (size_t i = 0; i < line.size(); i += line[i] == '\\' ? 2 : 1) {
-    quoted = quoted != (line[i] == '"');
-    values += !quoted && (line[i] == ',' || line[i] == '[' || line[i] == '{') ? 1 : 0;
+std::string WhyNoObject(std::string_view line) {
+  if (line.find('\0') != std::string_view::npos || !IsUtf8(line)) {
+    return fmt::format(
+        "not a JSON object: the text seems to be {}; convert it to UTF-8",
+        line.find('\0') != std::string_view::npos ? "UTF-16" : "Latin-1 or the like");
   }
-  return values;
+  return "not a JSON object: write each operation whole on one line, as `jq -c` does";
+}
+
+absl::StatusOr<Json> ParseObjectLine(std::string_view line) {
+  if (!IsJsonWithin(line, kLineValuesMax)) {
+    return Invalid("not one JSON object with the fields of an operation");
+  }
+  std::set<std::string> names;
+  std::optional<std::string> repeated;
+  const auto note_name = [&](int depth, Json::parse_event_t event, const Json& parsed) {
+    if (depth == 1 && event == Json::parse_event_t::key &&
+        !names.insert(parsed.get<std::string>()).second) {
+      repeated = parsed.get<std::string>();
+    }
+    return true;
+  };
+  Json json = Json::parse(line.begin(), line.end(), note_name, /*allow_exceptions=*/false);
+  if (!json.is_object()) {
+    return Invalid(WhyNoObject(line));
+  }
+  if (repeated) {
+    return Invalid(fmt::format("field \"{:.64}\" is given twice", *repeated));
+  }
+  return json;
 }
 
 }  // namespace
+
+bool IsJsonWithin(std::string_view text, size_t values_max) {
+  constexpr int64_t kDepthMax = 16;
+  size_t values = 0;
+  int64_t depth = 0;
+  bool quoted = false;
+  for (size_t i = 0; i < text.size() && depth <= kDepthMax; i += text[i] == '\\' ? 2 : 1) {
+    quoted = quoted != (text[i] == '"');
+    if (!quoted) {
+      const bool opens = text[i] == '[' || text[i] == '{';
+      values += opens || text[i] == ',' ? 1 : 0;
+      depth += opens ? 1 : text[i] == ']' || text[i] == '}' ? -1 : 0;
+    }
+  }
+  return depth <= kDepthMax && values <= values_max;
+}
 
 absl::StatusOr<std::chrono::milliseconds> TtlOfText(std::string_view text) {
   if (text == "never") {
@@ -273,13 +312,11 @@ const char* OpName(OperationKind kind) {
 }
 
 absl::StatusOr<kv::v1::BatchOperation> ParseOperationLine(std::string_view line) {
-  if (ValuesIn(line) > kLineValuesMax) {
-    return Invalid("not one JSON object with the fields of an operation");
+  auto object = ParseObjectLine(line);
+  if (!object.ok()) {
+    return object.status();
   }
-  Json json = Json::parse(line.begin(), line.end(), nullptr, /*allow_exceptions=*/false);
-  if (json.is_discarded() || !json.is_object()) {
-    return Invalid("not a JSON object");
-  }
+  Json& json = *object;
   const auto kind = TakeKind(json);
   if (!kind.ok()) {
     return kind.status();
@@ -287,13 +324,16 @@ absl::StatusOr<kv::v1::BatchOperation> ParseOperationLine(std::string_view line)
   for (const auto& [name, value] : json.items()) {
     if (!Allows(*kind, name)) {
       return Invalid(
-          fmt::format("field \"{}\" is unknown, or has no meaning for this \"op\"", name));
+          fmt::format("field \"{:.64}\" is unknown, or has no meaning for this \"op\"", name));
     }
   }
   kv::v1::BatchOperation operation;
   if (const auto keyspace = json.find("keyspace"); keyspace != json.end()) {
     if (!keyspace->is_string() || keyspace->get<std::string>().empty()) {
       return Invalid(R"("keyspace" must be a string that is not empty)");
+    }
+    if (keyspace->get_ref<const std::string&>().size() > kLineKeyspaceBytesMax) {
+      return Invalid(R"("keyspace" is longer than any name)");
     }
     operation.set_keyspace(keyspace->get<std::string>());
   }

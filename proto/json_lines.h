@@ -18,6 +18,11 @@ namespace quorate {
 // text.
 absl::StatusOr<std::chrono::milliseconds> TtlOfText(std::string_view text);
 
+// Returns false if the JSON has more values than that, or is nested more than 16 deep. Ask before
+// parsing: a value takes many times the memory of its text, and nested ones are copied by
+// recursion.
+[[nodiscard]] bool IsJsonWithin(std::string_view text, size_t values_max = 4096);
+
 // Extracts `name` or `name`_b64, exactly one of which must be there.
 absl::StatusOr<std::string> TakeBytes(nlohmann::ordered_json& json, const std::string& name);
 

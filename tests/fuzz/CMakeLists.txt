@@ -9,6 +9,13 @@ set(kvctl ${PROJECT_SOURCE_DIR}/tools/kvctl)
 set(raft ${PROJECT_SOURCE_DIR}/raft)
 set(client ${PROJECT_SOURCE_DIR}/client)
 
+quorate_fuzz(backup_files
+  SOURCES backup_files_fuzz.cc ${kvctl}/backup/encryption.cc ${kvctl}/backup/file_names.cc
+          ${kvctl}/backup/manifest.cc ${kvctl}/backup/record_file.cc ${kvctl}/import/byte_filter.cc
+          ${kvctl}/import/json_splitter.cc ${kvctl}/import/text_stream.cc ${kvctl}/output/encoding.cc
+          ${kvctl}/output/text_format.cc ${kvctl}/process/child_process.cc ${kvctl}/process/filter_program.cc
+  DEPENDS quorate_client quorate_json_lines quorate_proto_manifest OpenSSL::Crypto absl::time
+          PkgConfig::UNPACKERS BZip2::BZip2)
 quorate_fuzz(client_text SOURCES client_text_fuzz.cc ${client}/src/result.cc ${kvctl}/cli/duration.cc
   DEPENDS absl::status fmt::fmt quorate_errors quorate_runtime)
 target_include_directories(client_text_fuzz PRIVATE ${client}/include)

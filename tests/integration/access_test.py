@@ -181,6 +181,10 @@ class OneNodeTest(Secured):
         store = self.certs.path("backups")
         self.add_user("owner", ("admin", "k"), ("read", "other"))
         self.admin("keyspace", "create", "other", "--replicas", "1")
+        without_users = self.kvctl("owner", "backup", "create", store)
+        self.assert_code(12, without_users)
+        self.assertIn("lacks the users", without_users.errors)
+        store += "2"
         self.admin("auth", "enable")
         self.assert_refused("admin on other", self.kvctl("owner", "backup", "create", store, "k", "other"))
         self.assert_refused("admin on '*'", self.kvctl("owner", "backup", "create", store))

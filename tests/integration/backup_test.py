@@ -17,6 +17,7 @@ from cluster import CONDITION_FALSE, DONE, NOT_FOUND, PATIENCE_S, REFUSED, Clust
 GOLDEN = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "formats", "backup-1")
 ACCOUNTS = 20
 HOUR_MS = 3_600_000
+USAGE, NOT_AUTHORISED, INCOMPLETE = 2, 7, 12
 
 
 def lines_of(records):
@@ -169,7 +170,8 @@ class BackupTest(ClusterTest):
     def test_the_golden_backup_restores(self):
         self.start(1)
         self.kvctl("backup", "verify", GOLDEN)
-        self.kvctl("restore", GOLDEN)
+        orders = self.kvctl("restore", GOLDEN).json()["keyspaces"][1]
+        self.assertEqual((orders["records"], orders["changes"]), (4, 2))
         self.assertEqual([{**each, "ttl_ms": each.get("ttl_ms", 0) // HOUR_MS} for each in self.records("orders")],
                          [{"key": "cart", "value": "2 apples", "ttl_ms": 0},
                           {"key": "lease", "value": "held", "ttl_ms": 47},
@@ -198,9 +200,93 @@ class BackupTest(ClusterTest):
                 harm(path)
                 for command in (("backup", "verify"), ("restore",)):
                     self.assertIn(name if index else path.name, self.kvctl(*command, self.store, code=REFUSED).errors)
-                self.assertEqual(self.visible(), [])
-                for hidden in self.hidden():
-                    self.kvctl("keyspace", "purge", hidden)
+                self.assertRegex(self.kvctl("restore", self.store, code=REFUSED).errors, "--at")
+                self.assertEqual((self.visible(), self.hidden()), ([], {}))
+
+    def test_a_nested_manifest_is_refused_within_bounded_memory(self):
+        folder = pathlib.Path(self.new_cluster(1).folder, "20260101T000000.000Z-00000000")
+        folder.mkdir()
+        text = b'{"keyspaces":' + b"[" * 500_000 + b"]" * 500_000 + b"}"
+        (folder / f"manifest-{folder.name[:21]}{hashlib.sha256(text).hexdigest()[:16]}.json").write_bytes(text)
+        result = cluster.run(["time", "-f", "%M", f"{cluster.BIN}/kvctl", "backup", "verify", str(folder.parent)])
+        self.assertIn("not a manifest", result.errors)
+        self.assertLess(int(result.errors.split()[-1]), 100_000)
+
+    def test_an_incomplete_backup_says_so_everywhere(self):
+        self.start(3)
+        self.cluster.create_keyspace("orders")
+        self.cluster.create_keyspace("cache", "--replication", "quorum", "--write", "one")
+        self.cluster.nodes[2].kill()
+        self.assert_code(DONE, self.cluster.kvctl_again("put", "orders", "k", "v"))
+        self.assertIn("lacks cache", self.kvctl("backup", "create", self.store, code=INCOMPLETE, timeout=10).errors)
+        self.assertIn("lacks cache", self.kvctl("backup", "list", self.store, output="plain").output)
+        self.assertIn("lacks cache", self.kvctl("backup", "verify", self.store, code=INCOMPLETE).errors)
+        self.kvctl("backup", "create", "--exclude", "cache", self.store + "2")
+        self.start(1)
+        self.assertIn("lacks cache", self.kvctl("restore", self.store, "--replicas", "1", code=INCOMPLETE).errors)
+        self.assertEqual(self.cluster.export("orders"), {"k": "v"})
+
+    def test_jobs_are_listed_and_ended(self):
+        self.start(1)
+        self.cluster.create_keyspace("orders")
+        follow = self.background("backup", "follow", self.store)
+        follow.stdout.readline()
+        follow.kill()
+        job, = self.kvctl("backup", "jobs").json()["jobs"]
+        self.kvctl("backup", "end", code=USAGE)
+        self.kvctl("keyspace", "drop", *job["keyspaces"], "--yes")
+        self.kvctl("backup", "end", job["job"])
+        self.assertEqual(self.kvctl("backup", "end", "--all").json()["jobs"], [])
+
+    def test_a_wrong_clock_and_an_unreadable_backup_stop_no_later_one(self):
+        self.start(1)
+        self.cluster.create_keyspace("orders")
+        ahead = ["env", "DONT_FAKE_MONOTONIC=1", "FAKETIME=+30d",  # tests/faults/clocks.py explains the libraries
+                 "LD_PRELOAD=/usr/$LIB/faketime/libfaketime.so.1 libc.so.6 libstdc++.so.6"]
+        first = cluster.run(ahead + self.cluster.kvctl_command("backup", "create", self.store)).json()["backup"]
+        os.chmod(f"{self.store}/{first}", 0)
+        self.addCleanup(os.chmod, f"{self.store}/{first}", 0o700)
+        plain = ["setpriv", "--bounding-set", "-dac_override,-dac_read_search"] if os.getuid() == 0 else []
+        second = cluster.run(plain + self.cluster.kvctl_command("backup", "create", self.store))
+        self.assertIn("Permission denied", second.errors)
+        self.assertGreater(second.json()["backup"], first)
+        restored = cluster.run(
+            plain + ahead + self.cluster.kvctl_command("restore", self.store, "--as", "copy", "--at", "now"))
+        self.assertRegex(restored.errors, second.json()["backup"] + r" of this cluster .* [+-]\d{4} ")
+
+    def test_an_encrypted_backup_shows_no_key_and_opens_with_age(self):
+        def stored():
+            return b"".join(path.read_bytes() for path in pathlib.Path(self.store).glob("*/*.json"))
+
+        self.start(1)
+        keys = [os.path.join(self.cluster.folder, name) for name in ("first", "second", "wrong")]
+        public = [cluster.run(["age-keygen", "-o", key]).errors.split()[-1] for key in keys]
+        self.cluster.create_keyspace("big", "--partitions", "1")
+        self.kvctl("import", "big", "-", stdin=lines_of({"key": f"k{i}", "value": f"{i:0100000}"} for i in range(500)))
+        self.kvctl("quota", "set", "private*", "--stored", "1GiB")
+        create = ("backup", "create", self.store, "--encrypt-to", public[0], "--encrypt-to")
+        self.assertNotIn("AGE-SECRET", self.kvctl(*create, keys[1], code=USAGE).errors)
+        self.assert_code(USAGE, cluster.run(["env", "KVCTL_ENCRYPT_TO=", *self.cluster.kvctl_command(*create[:3])]))
+        backup = self.background(*create, public[1], "--bytes-per-second", "15MiB")
+        wait_until(stored, PATIENCE_S, "the progress is saved")
+        backup.kill()
+        self.assertNotIn(b"next_key", stored())
+        self.kvctl("del", "big", "k0")
+        self.assertIn("continuing", self.kvctl(*create, public[1]).errors)
+        self.assertNotIn(b"private", stored())
+        for words in (("list",), ("verify",), ("verify", "--identity", keys[0]), ("prune", "--keep", "1")):
+            self.kvctl("backup", *words, self.store)
+        for file in glob.glob(f"{self.store}/*/records-*"):
+            self.assertEqual(cluster.run(["age", "-d", "-i", keys[0], file]).bytes[:4], b"\x28\xb5\x2f\xfd")
+
+        records = self.records("big")
+        self.start(1)
+        self.assertIn("--identity", self.kvctl("restore", self.store, code=USAGE).errors)
+        self.kvctl("restore", self.store, "--identity", keys[2], code=NOT_AUTHORISED)
+        self.assertEqual(self.hidden(), {})
+        self.kvctl("restore", self.store, "--identity", "-", stdin=pathlib.Path(keys[1]).read_bytes())
+        self.assertTrue(self.records("big") == records)
+        self.assertIn("private*", self.kvctl("restore", self.store, "--users", "--identity", keys[0]).output)
 
     def test_a_drop_is_undone_until_it_is_purged(self):
         self.start(1)

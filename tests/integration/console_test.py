@@ -6,6 +6,7 @@ import json
 import os
 import shutil
 import signal
+import socket
 import subprocess
 import tempfile
 import time
@@ -111,6 +112,7 @@ class ConsoleTest(BrowserTest):
                 (403, "POST", "/api/cluster", {**own, "Host": f"example.test:{parts.port}"}),
                 (403, "GET", "/", {"Host": f"example.test:{parts.port}"}),
                 (416, "GET", "/chart.min.js", {"Range": "bytes=" + ",".join(["0-"] * 2600)}),
+                (415, "POST", "/api/cluster", {**own, "Content-Encoding": "gzip"}),
                 (404, "GET", "/api/cluster", own),
                 (404, "POST", "/api/lab", own),
                 (400, "POST", "/api/get", own)):
@@ -120,6 +122,14 @@ class ConsoleTest(BrowserTest):
                 answer = connection.getresponse()
                 self.assertEqual(answer.status, status)
                 self.assertIn("default-src 'self'", answer.headers["Content-Security-Policy"])
+        head = f"POST /api/get HTTP/1.1\r\nHost: {parts.netloc}\r\nAuthorization: {own['Authorization']}\r\n".encode()
+        for start, piece in ((b"", b"a:b\r\n"), (b"\r\n", b"body "),
+                             (b"Transfer-Encoding: chunked\r\n\r\n", b"1\r\n \r\n")):
+            with socket.create_connection(("127.0.0.1", parts.port)) as raw, self.assertRaises(ConnectionError):
+                raw.sendall(head + start + piece * 10_000_000)
+        with socket.create_connection(("127.0.0.1", parts.port)) as raw:
+            raw.sendall(head + b"Content-Length: 60000\r\n\r\n" + b"[" * 30000 + b"]" * 30000)
+            self.assertIn(b"nested too deeply", raw.recv(4096, socket.MSG_WAITALL))
         second = run(self.nodes.kvctl_command("console", "--port", str(parts.port)))
         self.assertIn("cannot listen", second.errors)
         self.open(self.serve(self.nodes.kvctl_command("console"))[1]["url"].split("#")[0] + "#" + parts.fragment)

@@ -54,6 +54,19 @@ class EverydayTest(ClusterTest):
         lines = "".join(json.dumps({"key": key, "value": "v" + key}) + "\n" for key in keys)
         self.assert_code(DONE, self.nodes.kvctl_again("import", keyspace, "-", stdin=lines.encode()))
 
+    def test_no_format_sends_control_characters_to_a_terminal(self):
+        self.start(1)
+        self.fill("t", ["a\x9b\u202e\x1bz", "b\x9b\u202e"])
+        Terminal(self, self.nodes.kvctl_command("scan", "t", output="table")).expect(r'"b\xc2\x9b\xe2\x80\xae"')
+        for command, output in (("scan", "plain"), ("scan", "csv"), ("scan", "json"), ("export", "table")):
+            Terminal(self, self.nodes.kvctl_command(command, "t", output=output)).expect(r"a\u009b\u202e\u001bz")
+        self.assertIn("a\x9b\u202e\x1bz", self.nodes.kvctl("scan", "t", output="plain").output)
+
+    def test_endless_input_is_refused(self):
+        self.start(1)
+        self.assertIn("more than 64 MiB", self.nodes.kvctl("put", "t", "k", "@/dev/zero").errors)
+        self.assertIn("longer than 2 MiB", self.nodes.kvctl("shell", stdin=b"x" * (3 << 20)).errors)
+
     def test_many_keys_are_taken_as_typed(self):
         self.start(1)
         self.fill("t", ["a", "b", "[a,b]", "{}", "status"])

@@ -73,7 +73,8 @@ ELSEWHERE = {"what-if lose", "demo", "shell", "batch", "partition move", "partit
              "partition transfer-leader", "node drain", "node remove", "repair run", "repair status",
              "conflicts", "tasks", "cluster recover", "watch", "lock", "whoami", "user create", "user list", "user drop",
              "keyspace purge", "keyspace undrop", "keyspace clone", "restore",
-             "backup create", "backup follow", "backup list", "backup verify", "backup prune",
+             "backup create", "backup follow", "backup list", "backup verify", "backup prune", "backup jobs",
+             "backup end",
              "token create", "token drop", "grant", "revoke", "names require", "names waive",
              "auth enable", "auth disable", "auth status", "console"}
 # One object a line under json, too.

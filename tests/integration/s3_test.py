@@ -61,7 +61,7 @@ class Relay(http.server.BaseHTTPRequestHandler):
         self.end_headers()
         self.wfile.write(body)
 
-    do_GET = do_PUT = do_DELETE = relay
+    do_GET = do_PUT = do_POST = do_DELETE = relay
 
 
 class S3Test(cluster.ClusterTest):

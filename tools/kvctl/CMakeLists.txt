@@ -30,10 +30,13 @@ quorate_library(quorate_kvctl
           output/record.cc output/retry_notice.cc output/table.cc output/text_format.cc output/ttl_text.cc
           output/wait_notice.cc process/child_process.cc process/signals.cc process/supervisor.cc
           shell/complete_command.cc shell/completion.cc shell/shell_command.cc admin/drop_command.cc
-          backup/backup_command.cc backup/backup_run.cc backup/backup_writer.cc backup/catalog.cc
-          admin/cluster_link.cc backup/cluster_reader.cc backup/file_names.cc backup/file_store.cc
-          backup/libcurl.cc backup/manifest.cc backup/record_file.cc backup/record_loader.cc backup/restore.cc
-          backup/restore_command.cc backup/s3_settings.cc backup/s3_signature.cc backup/s3_store.cc
+          admin/cluster_link.cc backup/backup_command.cc backup/backup_run.cc backup/backup_writer.cc
+          backup/catalog.cc backup/catalog_command.cc backup/cluster_reader.cc backup/encryption.cc
+          backup/file_names.cc backup/file_store.cc backup/manifest.cc backup/record_file.cc
+          backup/record_loader.cc backup/restore.cc backup/restore_command.cc backup/retention.cc
+          backup/s3/aws_connection.cc backup/s3/aws_credentials.cc backup/s3/aws_profiles.cc
+          backup/s3/libcurl.cc backup/s3/s3_settings.cc backup/s3/s3_signature.cc backup/s3/s3_store.cc
+          backup/snapshot_choice.cc cli/moment.cc console/limited_server.cc process/filter_program.cc
           console/console_calls.cc console/console_command.cc console/console_server.cc
           console/console_settings.cc demo/lab.cc demo/lab_clients.cc demo/peer_links.cc
           measure/distribution.cc measure/measurements.cc measure/replay.cc measure/reports.cc
@@ -43,7 +46,7 @@ quorate_library(quorate_kvctl
           PkgConfig::LIBEDIT PkgConfig::UNPACKERS BZip2::BZip2 absl::flat_hash_map absl::strings fmt::fmt
           quorate_proto_manifest PkgConfig::TINYXML2 OpenSSL::Crypto absl::time ${CMAKE_DL_LIBS}
           quorate_console_page PkgConfig::HTTPLIB)
-# libcurl is loaded at run time; see backup/libcurl.h.
+# libcurl is loaded at run time; see backup/s3/libcurl.h.
 target_include_directories(quorate_kvctl SYSTEM PRIVATE ${CURL_INCLUDE_DIRS})
 target_compile_definitions(quorate_kvctl PRIVATE QUORATE_VERSION="${PROJECT_VERSION}")
 
@@ -58,5 +61,5 @@ quorate_test(kvctl_test ONE_THREAD
           admin/task_rows_test.cc cli/cli_test.cc cli/resolve_settings_test.cc data/batch_input_test.cc
           data/watch_test.cc import/import_input_test.cc import/importer_test.cc import/put_batcher_test.cc
           kvctl_test.cc output/ttl_text_test.cc backup/catalog_test.cc backup/record_file_test.cc
-          backup/s3_settings_test.cc measure/tuning_test.cc admin/wait_loop_test.cc
+          backup/s3/s3_settings_test.cc measure/tuning_test.cc admin/wait_loop_test.cc cli/moment_test.cc
   DEPENDS quorate_kvctl)

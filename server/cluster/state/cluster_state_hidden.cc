@@ -273,9 +273,10 @@ absl::Status ApplyRegisterBackup(ClusterState* state, const internal::v1::Regist
     }
     if (!backup.end() && found->backups_size() >= kBackupJobsMax &&
         std::ranges::count(found->backups(), backup.job_id(), &BackupJob::job_id) == 0) {
-      return InvalidField("job_id", fmt::format("keyspace {} has {} running backups already; one "
-                                                "that was killed counts for about an hour",
-                                                found->name(), kBackupJobsMax));
+      return InvalidField(
+          "job_id", fmt::format("keyspace {} has {} running backups already; one "
+                                "that was killed counts for about an hour; see `kvctl backup jobs`",
+                                found->name(), kBackupJobsMax));
     }
     keyspaces.push_back(&*found);
   }

@@ -31,7 +31,10 @@ std::vector<const kv::v1::Keyspace*> KeyspacesToBackUp(
     const ClusterState& state, const kv::v1::RegisterBackupRequest& request) {
   std::vector<const kv::v1::Keyspace*> keyspaces;
   for (const kv::v1::Keyspace& keyspace : state.keyspaces()) {
-    if (request.names().empty() ? !IsHidden(keyspace)
+    if (std::ranges::count(request.excluded(), keyspace.name()) != 0) {
+      continue;
+    }
+    if (request.names().empty() ? !IsHidden(keyspace) || request.end()
                                 : RulesOf(keyspace).has_user_data &&
                                       std::ranges::count(request.names(), keyspace.name()) != 0) {
       keyspaces.push_back(&keyspace);
@@ -40,9 +43,11 @@ std::vector<const kv::v1::Keyspace*> KeyspacesToBackUp(
   return keyspaces;
 }
 
-kv::v1::RegisterBackupResponse BackupAnswerOf(const ClusterState& state,
-                                              const kv::v1::RegisterBackupRequest& request) {
+absl::StatusOr<kv::v1::RegisterBackupResponse> BackupAnswerOf(
+    const ClusterState& state, const kv::v1::RegisterBackupRequest& request,
+    const internal::v1::RegisterBackup& applied, uint64_t now_us) {
   kv::v1::RegisterBackupResponse response;
+  response.set_wall_time_us(now_us);
   response.set_era(state.era());
   response.set_epoch(state.epoch());
   response.set_cluster_id(HexId(state.cluster_id()));
@@ -51,6 +56,11 @@ kv::v1::RegisterBackupResponse BackupAnswerOf(const ClusterState& state,
     if (std::ranges::count(keyspace->backups(), request.job_id(), &kv::v1::BackupJob::job_id) !=
         0) {
       (*response.add_keyspaces() = *keyspace).clear_partitions();
+    } else if (!request.end() &&
+               std::ranges::count(applied.keyspace_ids(), keyspace->keyspace_id()) != 0) {
+      // The caller would take the keyspace for a dropped one.
+      return MakeError(kv::v1::REASON_TOO_STALE, kv::v1::OUTCOME_NOT_DONE,
+                       "the backup's job was ended while it was being renewed");
     }
   }
   return response;
@@ -124,6 +134,14 @@ Planned PlanFinishRestore(const ClusterState& state, const kv::v1::FinishRestore
 
 }  // namespace
 
+uint64_t NodeAdminService::MedianWallMicros() const {
+  // A small offset may be only the delay of heartbeats.
+  const Duration offset = parts_.liveness->OwnClockOffset().value_or(Duration::zero());
+  const bool is_wrong = std::chrono::abs(offset) > std::chrono::seconds(1);
+  return static_cast<uint64_t>(context_->clock->WallNow() -
+                               (is_wrong ? offset / std::chrono::microseconds(1) : 0));
+}
+
 void NodeAdminService::Handle(const CallContext& call, const kv::v1::RegisterBackupRequest& request,
                               Reply<kv::v1::RegisterBackupResponse> reply) {
   absl::Status status = CheckAdminOfAll(call, request.names());
@@ -138,7 +156,7 @@ void NodeAdminService::Handle(const CallContext& call, const kv::v1::RegisterBac
   backup.set_job_id(request.job_id());
   backup.set_end(request.end());
   *backup.mutable_backed_up() = request.backed_up();
-  backup.set_now_us(static_cast<uint64_t>(context_->clock->WallNow()));
+  backup.set_now_us(MedianWallMicros());
   change->plan = [request, command](const ClusterView& view) -> Planned {
     command->mutable_register_backup()->clear_keyspace_ids();
     for (const kv::v1::Keyspace* const keyspace : KeyspacesToBackUp(view.state(), request)) {
@@ -151,9 +169,11 @@ void NodeAdminService::Handle(const CallContext& call, const kv::v1::RegisterBac
     applied = applied == 0 ? parts_.applied_epoch->load() : applied;
     return view.epoch() >= applied;
   };
-  change->done = [request, reply = std::move(reply)](const absl::StatusOr<ClusterState>& state,
-                                                     bool /*changed*/) mutable {
-    state.ok() ? reply(BackupAnswerOf(*state, request)) : reply(state.status());
+  change->done = [this, request, command, reply = std::move(reply)](
+                     const absl::StatusOr<ClusterState>& state, bool /*changed*/) mutable {
+    state.ok()
+        ? reply(BackupAnswerOf(*state, request, command->register_backup(), MedianWallMicros()))
+        : reply(state.status());
   };
   changes_.Run(change);
 }

@@ -120,6 +120,7 @@ void NodeAdminService::Handle(const CallContext& /*call*/,
   }
   kv::v1::GetClusterStateResponse response = StateAnswerOf(**view, *context_->host, request);
   response.set_cluster_time_us(context_->ClusterTimeMicros());
+  response.set_wall_time_us(MedianWallMicros());
   reply(std::move(response));
 }
 

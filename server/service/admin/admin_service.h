@@ -65,6 +65,8 @@ class NodeAdminService final : public AdminService {
   void Dispatch(const CallContext& call, const AdminRpc& rpc) override;
 
  private:
+  // Returns the time of day, by the other nodes' clocks if this one's is wrong.
+  [[nodiscard]] uint64_t MedianWallMicros() const;
   using View = std::shared_ptr<const ClusterView>;
 
   MethodHandler<kv::v1::InitRequest> Handle;

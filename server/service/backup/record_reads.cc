@@ -45,12 +45,22 @@ ReplicaRecordsRequest ReplicaRequestOf(const ReadRecordsRequest& request) {
   return read;
 }
 
+internal::v1::Command ProbeCommand() {
+  internal::v1::Command probe;
+  probe.mutable_pause();
+  return probe;
+}
+
 }  // namespace
 
 Coroutine<RecordPage> RecordReads::Read(SharedView view, GroupPlace place,
                                         ReadRecordsRequest request, MonotonicTime deadline) {
   request.set_page_bytes(std::clamp<uint32_t>(request.page_bytes(), 1, kRecordPageBytesMax));
   if (!IsQuorum(*place.keyspace)) {
+    // An idle partition has not logged its time, against which a clone counts the ttls.
+    if (request.cursor().era() == 0) {
+      CO_TRY(sender_->Send(GroupId(place.placement->group_id()), ProbeCommand(), deadline));
+    }
     co_return co_await ReadReplicas(place, ReplicaRequestOf(request), deadline);
   }
   QuorumPartition partition = QuorumPartitionIn(*view, *place.keyspace, *place.placement,
@@ -90,9 +100,7 @@ Coroutine<RecordPage> RecordReads::ReadReplicas(GroupPlace place, ReplicaRecords
     why += "; " + std::string(answer.status().message());
   }
   if (lacks_history && !has_probed) {  // a replica begins its history with its next entry
-    internal::v1::Command probe;
-    probe.mutable_pause();
-    CO_TRY(sender_->Send(group, std::move(probe), deadline));
+    CO_TRY(sender_->Send(group, ProbeCommand(), deadline));
     co_return co_await ReadReplicas(place, std::move(request), deadline, /*has_probed=*/true);
   }
   // A minority may be cut off, and have nothing but an older history.

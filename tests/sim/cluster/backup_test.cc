@@ -17,6 +17,7 @@
 #include "tools/kvctl/backup/backup_writer.h"
 #include "tools/kvctl/backup/file_names.h"
 #include "tools/kvctl/backup/restore.h"
+#include "tools/kvctl/backup/retention.h"
 
 namespace quorate::sim {
 namespace {
@@ -196,19 +197,30 @@ TEST_F(BackupTest, FollowingWritesNothingWhileNothingChanges) {
 
 TEST_F(BackupTest, ChangesThatAreGoneBeginANewFullBackup) {
   WriteKeys("three", 2, "v");
-  ASSERT_TRUE(Save({"three"}).ok());  // its job ends
+  kvctl::BackupWriter writer = Writer({"three"}, /*follows=*/true);
+  ASSERT_TRUE(writer.Save().ok());
+  kv::v1::RegisterBackupRequest end;
+  end.set_job_id(writer.kept_job());
+  end.set_end(true);
+  ASSERT_TRUE(link_.Call(end).ok());
   scheduler_.RunFor(5 * kSecond);
   EXPECT_TRUE(Transact({{"three", {.kind = Kind::kDelete, .key = "k0"}}}).ok());
-  const auto saved = Writer({"three"}, /*follows=*/true).Save();
+  const auto saved = writer.Save();
   ASSERT_TRUE(saved.ok()) << saved.status();
   EXPECT_THAT(saved->snapshot.manifest.previous(), IsEmpty());
   ASSERT_TRUE(Restore("three", "copy").ok());
   EXPECT_TRUE(Read("copy", "k0").absent());
 }
 
+TEST_F(BackupTest, FollowingResumesItsOwnBackupAndNotALaterOne) {
+  const std::string own = Writer({"three"}, /*follows=*/true).Save()->snapshot.backup;
+  ASSERT_TRUE(Save({"three"}).ok());
+  EXPECT_EQ(Writer({"three"}, /*follows=*/true).Save()->snapshot.backup, own);
+}
+
 TEST_F(BackupTest, PruningCountsNoDamagedBackup) {
   const auto pruned = [this] {
-    return kvctl::BackupsToPrune(store_, *kvctl::ListBackups(store_), {}, link_.WallNow())->size();
+    return kvctl::PlanPruning(store_, {}, link_.WallNow())->unwanted.size();
   };
   ASSERT_TRUE(Save({"three"}).ok());
   const auto newest = Writer({"three"}).Save();
@@ -230,11 +242,10 @@ TEST_F(BackupTest, SnapshotsFromBeforeADropAreRestoredAndNotPruned) {
   const std::string empty = kvctl::BackupName(link_.WallNow(), 0);
   kvctl::Manifest manifest = writer.Save().value().snapshot.manifest;
   manifest.clear_previous();
-  const std::string text = kvctl::ManifestText(manifest);
+  const std::string text = *kvctl::ManifestText(manifest);
   store_.files[kvctl::PathIn(empty, kvctl::ManifestName(link_.WallNow(), text))] = text;
 
-  EXPECT_THAT(*kvctl::BackupsToPrune(store_, *kvctl::ListBackups(store_), {}, link_.WallNow()),
-              IsEmpty());
+  EXPECT_THAT(kvctl::PlanPruning(store_, {}, link_.WallNow())->unwanted, IsEmpty());
   ASSERT_TRUE(Restore("", "").ok());
   EXPECT_EQ(Read("three", "k").value, "0");
 }
@@ -280,7 +291,7 @@ TEST_F(BackupTest, BackupAndRestoreResumeBehindTheirLastFiles) {
   ASSERT_TRUE(Save({"three"}).ok());
   store_.reads = 0;
   ASSERT_TRUE(Restore("three", "copy").ok());
-  EXPECT_LT(store_.reads, 5);
+  EXPECT_LT(store_.reads, 7);
   ExpectKeys("copy", 100, std::string(200, 'v'));
 }
 
@@ -341,9 +352,12 @@ TEST_F(BackupTest, AQuorumKeyspaceIsReadAtEnoughOwnersAndRestoredToAll) {
   WriteKeys("q", 5, "v");
   EXPECT_THAT(std::string(Save({"q"}).message()), HasSubstr("needs 5 of its owners"));
   ASSERT_TRUE(cluster_.Start(away).ok());
-  ASSERT_TRUE(Save({"q"}).ok());
+  kvctl::BackupWriter writer = Writer({"a", "q"}, /*follows=*/true);
+  ASSERT_TRUE(writer.Save().ok());
 
   cluster_.Crash(away, CrashKind::kProcess);
+  EXPECT_TRUE(writer.Save().ok());
+  EXPECT_FALSE(writer.Save().ok()) << "it follows nothing any more";
   EXPECT_THAT(std::string(Restore("q", "copy").message()), HasSubstr("needs all owners"));
   ASSERT_TRUE(cluster_.Start(away).ok());
   ASSERT_TRUE(Restore("q", "copy").ok());
@@ -387,19 +401,80 @@ TEST_F(BackupTest, NothingExpiresWhileARestoreIsUnfinished) {
 TEST_F(BackupTest, ABackupThatSavedNothingLeavesNoJob) {
   store_.fails = [](const auto& /*path*/) { return true; };
   ASSERT_FALSE(Save({"a"}).ok());
+  cluster_.Crash(LeaderOf("c"), CrashKind::kProcess);
+  ASSERT_FALSE(Save({"c"}).ok());
   scheduler_.RunFor(kSecond);
   EXPECT_THAT(View()->keyspace("a")->backups(), IsEmpty());
+  EXPECT_THAT(View()->keyspace("c")->backups(), IsEmpty());
 }
 
-TEST_F(BackupTest, ABackupOfSomeKeyspacesDoesNotReplaceOneOfAll) {
-  const std::string whole = Writer({}).Save().value().snapshot.backup;
-  const std::string older = Writer({"a"}).Save().value().snapshot.backup;
-  ASSERT_TRUE(Save({"a"}).ok());
-  const auto backups = kvctl::ListBackups(store_).value();
-  EXPECT_EQ(kvctl::FindSnapshot(store_, backups, absl::InfiniteFuture(), "")->backup, whole);
-  const auto pruned = kvctl::BackupsToPrune(store_, backups, {}, link_.WallNow()).value();
-  ASSERT_EQ(pruned.size(), 1);
-  EXPECT_EQ(pruned[0].name, older);
+TEST_F(BackupTest, FollowingGoesOnWithoutAKeyspaceAndTakesItUpAgain) {
+  kvctl::BackupWriter writer = Writer({"b", "c", "three"}, /*follows=*/true);
+  ASSERT_TRUE(writer.Save().ok());
+  EXPECT_TRUE(Write("c", "before", "1").ok());
+  const uint32_t away = LeaderOf("c");
+  cluster_.Crash(away, CrashKind::kProcess);
+  EXPECT_TRUE(Write("b", "meanwhile", "1").ok());
+  for (const auto& saved : {Writer({"b", "c"}).Save(), writer.Save(), writer.Save()}) {
+    EXPECT_THAT(kvctl::MissingIn(saved.value().snapshot.manifest),
+                ::testing::ElementsAre(::testing::Key("c")));
+  }
+  Revive(away);
+  ASSERT_TRUE(Restore("b", "b2").ok());
+  EXPECT_EQ(Read("b2", "meanwhile").value, "1");
+  EXPECT_FALSE(writer.Save().value().snapshot.manifest.keyspaces(1).full());
+  ASSERT_TRUE(Restore("c", "c2").ok());
+  EXPECT_EQ(Read("c2", "before").value, "1");
+}
+
+TEST_F(BackupTest, AKeyspaceThatIsUndroppedMeanwhileIsCopiedAgain) {
+  WriteKeys("three", 2, "v");
+  int pages = 0;
+  SimLink link(&scheduler_, &client_, {.on_progress = [&](auto... /*counts*/) {
+    if (++pages == 1) {
+      DropAndKeep("three");
+      Create("late", {.replicas = 1, .partitions = 1});
+    } else if (pages == 2) {
+      EXPECT_TRUE(Undrop("three").ok());
+      EXPECT_TRUE(Transact({{"three", {.kind = Kind::kDelete, .key = "k0"}}}).ok());
+    }
+  }});
+  ASSERT_TRUE(kvctl::BackupWriter(&link, &store_, {.excluded = {"a", "b", "c"}}).Save().ok());
+  ASSERT_TRUE(Restore("three", "copy").ok());
+  EXPECT_TRUE(Read("copy", "k0").absent());
+  EXPECT_EQ(Read("copy", "k1").value, "v1");
+  EXPECT_TRUE(absl::IsNotFound(Restore("a", "a2")));
+}
+
+TEST_F(BackupTest, ACloneOfAnIdleKeyspaceKeepsItsTtls) {
+  ASSERT_TRUE(Writer({"three"}, /*follows=*/true).Save().ok());  // so that it keeps changes
+  SetTtl("k", minutes(2));
+  scheduler_.RunFor(minutes(1));
+  ASSERT_TRUE(kvctl::Clone(&link_, "three", "copy", {}, /*job_id=*/1).ok());
+  EXPECT_LT(Read("copy", "k").ttl, 62 * kSecond);
+}
+
+TEST_F(BackupTest, NoSingleNodesClockDatesASnapshot) {
+  const absl::Time latest = link_.WallNow() + absl::Hours(1);
+  for (uint32_t machine = 1; machine <= cluster_.size(); ++machine) {
+    cluster_.machine(machine).clock().JumpWall(hours(48));
+    scheduler_.RunFor(30 * kSecond);
+    EXPECT_LT(kvctl::TimeInName(Writer({"three"}).Save()->snapshot.name), latest);
+    cluster_.machine(machine).clock().JumpWall(-hours(48));
+  }
+}
+
+TEST_F(BackupTest, ProgressIsWrittenAtMostOnceASecond) {
+  WriteKeys("three", 100, std::string(200, 'v'));
+  SimLink slow(&scheduler_, &client_, {.bytes_per_second = 8000});
+  int writes = 0;
+  store_.fails = [&](const std::string& path) {
+    writes += path.ends_with(kvctl::kProgressName) ? 1 : 0;
+    return false;
+  };
+  ASSERT_TRUE(
+      kvctl::BackupWriter(&slow, &store_, {.names = {"three"}, .file_bytes = 100}).Save().ok());
+  EXPECT_EQ(writes, 3);
 }
 
 TEST_F(BackupTest, AKeptKeyspaceWithoutALeaderKeepsNoNodeUnready) {

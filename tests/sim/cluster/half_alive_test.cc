@@ -123,6 +123,7 @@ TEST_F(FailedStoreTest, BackupsSucceedWhicheverNodeIsAsked) {
       const auto saved = kvctl::BackupWriter(&link, &store, {.seed = seed}).Save();
       ASSERT_TRUE(saved.ok()) << saved.status();
       EXPECT_EQ(saved->snapshot.manifest.keyspaces_size(), 2);
+      EXPECT_TRUE(kvctl::MissingIn(saved->snapshot.manifest).empty());
     });
   }
 }

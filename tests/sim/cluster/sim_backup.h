@@ -10,6 +10,7 @@
 
 #include "tests/sim/cluster/sim_client.h"
 #include "tools/kvctl/admin/cluster_link.h"
+#include "tools/kvctl/backup/file_names.h"
 #include "tools/kvctl/backup/file_store.h"
 
 namespace quorate::sim {
@@ -33,17 +34,27 @@ class MemoryStore final : public kvctl::FileStore {
     ++reads;
     return files[path];
   }
-  absl::StatusOr<kvctl::FileSizes> List(const std::string& folder) override {
+  absl::StatusOr<std::set<std::string>> ListFolders() override {
+    std::set<std::string> folders;
+    for (const auto& [path, bytes] : files) {
+      folders.insert(path.substr(0, path.find('/')));
+    }
+    return folders;
+  }
+  absl::StatusOr<kvctl::FileSizes> List(const std::string& folder,
+                                        const kvctl::NameFilter& filter) override {
     kvctl::FileSizes sizes;
     for (const auto& [path, bytes] : files) {
-      if (path.starts_with(folder)) {
-        sizes[path] = bytes.size();
+      if (path.starts_with(folder) && filter.Matches(path.substr(folder.size() + 1))) {
+        sizes[path.substr(folder.size() + 1)] = bytes.size();
       }
     }
     return sizes;
   }
-  absl::Status Delete(const std::string& path) override {
-    files.erase(path);
+  absl::Status Delete(const std::string& folder, const std::vector<std::string>& names) override {
+    for (const std::string& name : names) {
+      files.erase(kvctl::PathIn(folder, name));
+    }
     return absl::OkStatus();
   }
   [[nodiscard]] std::string Locate(const std::string& path) const override { return path; }

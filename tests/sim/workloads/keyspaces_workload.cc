@@ -284,25 +284,50 @@ absl::Status KeyspacesWorkload::BackUpAll(kvctl::ClusterLink& link, Shop* shop) 
 
 absl::Status KeyspacesWorkload::Save(kvctl::ClusterLink& link, Shop* shop,
                                      std::vector<std::string> names) {
-  const size_t keys = shop->keys.size();
   const auto store = std::make_shared<MemoryStore>();
-  const auto saved =
-      kvctl::BackupWriter(&link, store.get(), {.names = names, .seed = random_.Next()}).Save();
-  if (!saved.ok()) {
-    return saved.status();
-  }
-  for (const Shop* each : names.empty() ? OpenShops() : std::vector{shop}) {
-    const auto& listed = saved->snapshot.manifest.keyspaces();
-    if (std::ranges::count(listed, each->name, &kvctl::SavedKeyspace::name) == 0) {
-      if (!each->may_be_gone && !each->may_be_dropped) {
-        Violate(fmt::format("a backup has left out {}", each->name));
-      }
-    } else if (each == shop) {
+  const bool follows = Chance(random_, 0.3);
+  kvctl::BackupWriter writer(&link, store.get(),
+                             {.names = std::move(names),
+                              .follow_for = follows ? std::optional(absl::Hours(1)) : std::nullopt,
+                              .seed = random_.Next()});
+  for (int left = follows ? 3 : 1; left > 0 && !stopped(); --left) {
+    const size_t keys = shop->keys.size();
+    const auto before = context_.cluster->NewestView();
+    const auto saved = writer.Save();
+    if (!saved.ok()) {
+      return saved.status();
+    }
+    const kvctl::Manifest& manifest = saved->snapshot.manifest;
+    CheckNoneLeftOut(manifest, before.get());
+    counts_["backups_incomplete"] += kvctl::MissingIn(manifest).empty() ? 0 : 1;
+    if (const auto* const copy = kvctl::FindSaved(manifest, shop->name);
+        copy != nullptr && kvctl::IsRestorable(*copy) &&
+        (copy->full() || kvctl::HasSnapshots(*copy))) {
       shop->backup = store;
+      shop->backup_name = saved->snapshot.backup;
       shop->keys_in_backup = keys;
     }
+    link.SleepUntil(link.Now() + (left > 1 ? kCommandGap / 4 : Duration(0)));
   }
   return absl::OkStatus();
+}
+
+void KeyspacesWorkload::CheckNoneLeftOut(const internal::v1::Manifest& manifest,
+                                         const ClusterView* before) {
+  const auto after = context_.cluster->NewestView();
+  if (before == nullptr || after == nullptr) {
+    return;
+  }
+  for (const kv::v1::Keyspace& keyspace : before->state().keyspaces()) {
+    const kv::v1::Keyspace* const now = after->keyspace(keyspace.name());
+    const auto shop = std::ranges::find(shops_, keyspace.name(), &Shop::name);
+    if (!IsHidden(keyspace) && now != nullptr && now->keyspace_id() == keyspace.keyspace_id() &&
+        (shop == shops_.end() || !shop->may_be_dropped) &&
+        kvctl::Selects(manifest, keyspace.name()) &&
+        kvctl::FindSaved(manifest, keyspace.name()) == nullptr) {
+      Violate(fmt::format("a backup has left out {} without saying so", keyspace.name()));
+    }
+  }
 }
 
 absl::Status KeyspacesWorkload::Restore(kvctl::ClusterLink& link, Shop* shop) {
@@ -312,7 +337,9 @@ absl::Status KeyspacesWorkload::Restore(kvctl::ClusterLink& link, Shop* shop) {
     }
   }
   return AddShop(*shop, shop->keys_in_backup, [&](const std::string& name) {
-    return kvctl::Restore(&link, shop->backup.get(), {.keyspace = shop->name, .as = name}).status();
+    return kvctl::Restore(&link, shop->backup.get(),
+                          {.keyspace = shop->name, .as = name, .at_text = shop->backup_name})
+        .status();
   });
 }
 

@@ -22,6 +22,7 @@
 #include <string_view>
 #include <vector>
 
+#include "internal/v1/manifest.pb.h"
 #include "tests/sim/workloads/workload.h"
 
 namespace quorate::sim {
@@ -54,6 +55,7 @@ class KeyspacesWorkload final : public Workload {
     bool may_be_dropped = false;
     // Its last backup, and how many keys that must have.
     std::shared_ptr<MemoryStore> backup{};
+    std::string backup_name{};
     size_t keys_in_backup = 0;
   };
   // A new command of the operator is one row.
@@ -93,6 +95,8 @@ class KeyspacesWorkload final : public Workload {
   absl::Status Clone(kvctl::ClusterLink& link, Shop* shop);
 
   absl::Status Save(kvctl::ClusterLink& link, Shop* shop, std::vector<std::string> names);
+  // Every keyspace that existed throughout must be saved, or be named as missing.
+  void CheckNoneLeftOut(const internal::v1::Manifest& manifest, const ClusterView* before);
   // Adds a shop that has the first `keys` keys of `from` if `make` creates it.
   absl::Status AddShop(const Shop& from, size_t keys,
                        const std::function<absl::Status(const std::string& name)>& make);

@@ -36,6 +36,38 @@ ClusterLink::ClusterLink(client::ClientCore* client, const Clock* clock, Options
   }
 }
 
+Duration ClusterLink::NextTimeout(Patience patience) {
+  if (!std::exchange(has_called_, true)) {
+    return options_.first_timeout;
+  }
+  return patience == Patience::kBrief ? std::min(options_.brief_timeout, options_.timeout)
+                                      : options_.timeout;
+}
+
+void ClusterLink::NoteClusterTime(uint64_t time_us) {
+  if (time_us != 0) {
+    cluster_time_us_ = time_us;
+    cluster_time_at_ = Now();
+  }
+}
+
+void ClusterLink::NoteFailure(client::Result failure) {
+  constexpr size_t kKeptMax = 4;  // the calls that clean up after a failure may fail too
+  failures_.push_front(std::move(failure));
+  failures_.resize(std::min(failures_.size(), kKeptMax));
+}
+
+const client::Result* ClusterLink::ResultOf(const absl::Status& error) const {
+  const auto found = std::ranges::find(failures_, error, &client::Result::status);
+  return found == failures_.end() ? nullptr : &*found;
+}
+
+absl::Time ClusterLink::WallNow() const {
+  return cluster_time_us_ == 0 ? absl::FromUnixMicros(clock_->WallNow())
+                               : absl::FromUnixMicros(static_cast<int64_t>(cluster_time_us_)) +
+                                     absl::FromChrono(Now() - cluster_time_at_);
+}
+
 void ClusterLink::Pace(uint64_t bytes) {
   if (rate_) {
     SleepUntil(rate_->free_at());

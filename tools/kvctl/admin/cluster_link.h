@@ -20,6 +20,9 @@ namespace quorate::kvctl {
 
 class Context;
 
+// Chooses between the timeouts of a ClusterLink.
+enum class Patience : uint8_t { kFull, kBrief };
+
 // Hands the results of calls from the client's threads to the one that runs the command.
 class ResultInbox {
  public:
@@ -45,6 +48,8 @@ class ClusterLink {
     Duration first_timeout = std::chrono::seconds(5);
     // That of later calls, within which the client retries.
     Duration timeout = std::chrono::minutes(5);
+    // That of calls which are likely to fail, or matter little; at most `timeout`.
+    Duration brief_timeout = std::chrono::seconds(10);
     uint64_t bytes_per_second = 0;  // of keys and values; 0: unlimited
     // `state` is a keyword for programs.
     std::function<void(std::string_view state, const std::string& text)> notify =
@@ -60,11 +65,10 @@ class ClusterLink {
 
   // Calls an admin method and waits for it.
   template <class Request>
-  absl::StatusOr<ResponseOf<Request>> Call(Request request, bool dry_run = false);
-  // Returns the client's whole result if `error` is that of the last failed call, or else null.
-  [[nodiscard]] const client::Result* ResultOf(const absl::Status& error) const {
-    return !error.ok() && error == failure_.status ? &failure_ : nullptr;
-  }
+  absl::StatusOr<ResponseOf<Request>> Call(Request request, bool dry_run = false,
+                                           Patience patience = Patience::kFull);
+  // Returns the client's whole result if `error` is that of a recent call, or else null.
+  [[nodiscard]] const client::Result* ResultOf(const absl::Status& error) const;
 
   // Calls ask(i, handler) for each i below `count`, waits for all, and returns the results by
   // index.
@@ -87,7 +91,8 @@ class ClusterLink {
   [[nodiscard]] uint32_t bytes_per_call() const;
 
   [[nodiscard]] MonotonicTime Now() const { return clock_->Now(); }
-  [[nodiscard]] absl::Time WallNow() const { return absl::FromUnixMicros(clock_->WallNow()); }
+  // Goes by the cluster's clock once an answer has told that, and until then by this machine's.
+  [[nodiscard]] absl::Time WallNow() const;
   [[nodiscard]] const Options& options() const { return options_; }
   virtual void SleepUntil(MonotonicTime when);
 
@@ -98,41 +103,49 @@ class ClusterLink {
  private:
   friend class CallGroup;
 
+  [[nodiscard]] Duration NextTimeout(Patience patience);
+  void NoteClusterTime(uint64_t time_us);
+  void NoteFailure(client::Result failure);
+
   client::ClientCore* const client_;
   const Clock* const clock_;
   const Options options_;
   std::optional<ByteRate> rate_;
   bool has_called_ = false;
-  client::Result failure_;
+  std::deque<client::Result> failures_;  // the newest first
+  uint64_t cluster_time_us_ = 0;
+  MonotonicTime cluster_time_at_{};
 };
 
 // Runs several calls at once, and their continuations on the caller's thread. Destroying it
 // abandons those that are left.
 class CallGroup {
  public:
-  explicit CallGroup(ClusterLink* link) : link_(link) {}
+  explicit CallGroup(ClusterLink* link, Patience patience = Patience::kFull)
+      : link_(link), patience_(patience) {}
 
   // `then` takes the response, and returns a status. It runs inside a later FinishOne.
   template <class Request, class Then>
   void Start(Request request, Then then, bool dry_run = false) {
     using Result = client::AdminResult<Request>;
     ++running_;
-    const bool is_first = !std::exchange(link_->has_called_, true);
     link_->client_->CallAdmin(
         /*address=*/"", std::move(request),
-        {.timeout = is_first ? link_->options_.first_timeout : link_->options_.timeout,
-         .dry_run = dry_run},
+        {.timeout = link_->NextTimeout(patience_), .dry_run = dry_run},
         client::Handler<Result>([link = link_, inbox = inbox_, then](Result ended) {
           inbox->Add([link, then, result = std::move(ended)]() mutable -> absl::Status {
             if (result.ok()) {
+              if constexpr (requires(ResponseOf<Request> response) { response.wall_time_us(); }) {
+                link->NoteClusterTime(result.response.wall_time_us());
+              }
               return then(std::move(result.response));
             }
-            link->failure_ = result;
             // Clients see nothing of any other call, whatever became of it.
             if (!std::is_same_v<Request, kv::v1::FinishRestoreRequest> &&
                 !std::is_same_v<Request, kv::v1::ChangeAccessRequest>) {
-              link->failure_.outcome = client::Outcome::kNotDone;
+              result.outcome = client::Outcome::kNotDone;
             }
+            link->NoteFailure(result);
             return result.status;
           });
         }),
@@ -149,14 +162,16 @@ class CallGroup {
 
  private:
   ClusterLink* const link_;
+  const Patience patience_;
   const std::shared_ptr<ResultInbox> inbox_ = std::make_shared<ResultInbox>();
   size_t running_ = 0;
 };
 
 template <class Request>
-absl::StatusOr<ResponseOf<Request>> ClusterLink::Call(Request request, bool dry_run) {
+absl::StatusOr<ResponseOf<Request>> ClusterLink::Call(Request request, bool dry_run,
+                                                      Patience patience) {
   ResponseOf<Request> answer;
-  CallGroup one(this);
+  CallGroup one(this, patience);
   one.Start(
       std::move(request),
       [&answer](ResponseOf<Request> response) {

@@ -66,7 +66,7 @@ void Watch::Show(const NodeStatuses& answers, const NodeStatuses& before) {
     const std::string text = fmt::format("{}, every {:g} s\n{}", NowText(),
                                          std::chrono::duration<double>(interval_).count(),
                                          StatusText(context_, answers, &before));
-    context_.Write(screen_.Next(text));
+    context_.WriteRaw(screen_.Next(text));
   } else if (context_.format() == Format::kCsv) {
     context_.PrintCsv(NodeTable(answers, &before).WithFirst("time", NowText()), /*head=*/first_);
   } else {
@@ -113,7 +113,7 @@ int RunStatus(Context& context, const StatusFlags& flags) {
     return code;
   }
   if (context.format() == Format::kTable) {
-    context.Write(StatusText(context, answers, nullptr));
+    context.WriteRaw(StatusText(context, answers, nullptr));
     return kExitDone;
   }
   context.Print(NodeTable(answers), StatusJson(answers, nullptr));

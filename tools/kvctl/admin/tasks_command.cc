@@ -66,7 +66,7 @@ int RunTasks(Context& context, client::Client* client) {
   const std::vector<uint64_t> silent = AddRepairs(context, client, state.state, &rows);
   rows = StuckFirst(rows);
   if (context.format() == Format::kTable) {
-    context.Write(TasksText(rows, context.colour()));
+    context.WriteRaw(TasksText(rows, context.colour()));
   } else {
     context.Print(TasksTable(rows),
                   {{"tasks", TasksJson(rows)}, {"left_out", listed.left_out}, {"silent", silent}},

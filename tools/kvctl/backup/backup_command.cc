@@ -1,18 +1,18 @@
-// kvctl backup create, follow, list, verify and prune.
+// kvctl backup create, follow, jobs and end.
 #include <algorithm>
 #include <chrono>
 #include <cstdio>
+#include <cstdlib>
+#include <map>
 #include <optional>
 #include <string>
 #include <utility>
 #include <vector>
 
-#include "absl/time/clock.h"
-#include "common/text_parsing.h"
 #include "fmt/format.h"
 #include "tools/kvctl/backup/backup_run.h"
 #include "tools/kvctl/backup/backup_writer.h"
-#include "tools/kvctl/backup/file_names.h"
+#include "tools/kvctl/backup/encryption.h"
 #include "tools/kvctl/cli/commands.h"
 #include "tools/kvctl/cli/duration.h"
 #include "tools/kvctl/output/text_format.h"
@@ -22,54 +22,87 @@ namespace {
 
 struct BackupFlags {
   StoreFlags store;
-  std::vector<std::string> names;
+  BackupWriter::Options writer;
   uint64_t bytes_per_second = 0;
   std::string interval = "1m";
   std::string full_every = "24h";
-  std::optional<uint32_t> keep;
-  std::optional<std::string> keep_for;
-  bool newest = false;
-  bool dry_run = false;
+  uint32_t failures_max = 5;
+  RetentionFlags retention;
+  std::string job;
+  bool all_jobs = false;
 };
 
 // Replicas keep changes for an hour.
 constexpr std::chrono::minutes kFollowIntervalMax(30);
 
-// Returns nullopt unless the text is a time above zero, with its unit.
-std::optional<absl::Duration> LongDuration(const std::string& text) {
-  const double milliseconds = ParseMilliseconds(text).value_or(0);
-  return milliseconds > 0 ? std::optional(absl::Milliseconds(milliseconds)) : std::nullopt;
+std::string JobText(uint64_t job_id) { return fmt::format("{:016x}", job_id); }
+
+absl::StatusOr<BackupWriter::Options> WriterOptionsOf(const BackupFlags& flags) {
+  BackupWriter::Options options = flags.writer;
+  if (std::ranges::any_of(options.names,
+                          [](const auto& name) { return name.find('~') != std::string::npos; })) {
+    return absl::InvalidArgumentError("a dropped keyspace cannot be backed up: undrop or clone it");
+  }
+  if (!std::ranges::all_of(options.excluded, IsUtf8)) {
+    return absl::InvalidArgumentError("--exclude takes names of keyspaces");
+  }
+  if (options.recipients.empty() && std::getenv("KVCTL_ENCRYPT_TO") != nullptr) {
+    return absl::InvalidArgumentError(
+        "KVCTL_ENCRYPT_TO is empty; unset it for a backup without encryption");
+  }
+  const auto recipients = RecipientsOf(options.recipients);
+  if (!recipients.ok()) {
+    return absl::InvalidArgumentError("--encrypt-to: " +
+                                      std::string(recipients.status().message()));
+  }
+  options.recipients = *recipients;
+  options.seed = KernelSeed();
+  return options;
 }
 
-int CheckNames(Context& context, const BackupFlags& flags) {
-  return std::ranges::any_of(flags.names,
-                             [](const auto& name) { return name.find('~') != std::string::npos; })
-             ? context.FailUsage("a dropped keyspace cannot be backed up: undrop or clone it")
-             : kExitDone;
+int FailSaving(BackupRun& run, const BackupWriter& writer, const absl::Status& error) {
+  if (writer.kept_job() != 0) {
+    run.Notify("unfinished", fmt::format("the same command continues this backup within an hour; "
+                                         "`kvctl backup end {}` gives it up",
+                                         JobText(writer.kept_job())));
+  }
+  return run.Fail(error);
 }
 
 int RunBackupCreate(Context& context, const BackupFlags& flags) {
   BackupRun run(context);
+  const auto options = WriterOptionsOf(flags);
+  if (!options.ok()) {
+    return run.Fail(options.status());
+  }
   FileStore* const store = run.OpenStore(flags.store);
   ClusterLink* const link = store == nullptr ? nullptr : run.Connect(flags.bytes_per_second);
-  if (link == nullptr || CheckNames(context, flags) != kExitDone) {
+  if (link == nullptr) {
     return kExitUsage;
   }
-  const auto saved = BackupWriter(link, store, {.names = flags.names, .seed = KernelSeed()}).Save();
+  BackupWriter writer(link, store, *options);
+  const auto saved = writer.Save();
   if (!saved.ok()) {
-    return run.Fail(saved.status());
+    return FailSaving(run, writer, saved.status());
   }
   run.EndProgress();
-  PrintSnapshot(context, saved->snapshot, {{"seconds", run.seconds()}});
-  context.Remark(fmt::format("Saved in {}.", store->Locate(saved->snapshot.backup)));
-  return kExitDone;
+  const Manifest& manifest = saved->snapshot.manifest;
+  PrintSnapshots(context, {saved->snapshot},
+                 {{"seconds", run.seconds()}, {"missing", MissingIn(manifest)}});
+  context.Remark(
+      fmt::format("Saved in {}{}.{}", store->Locate(saved->snapshot.backup),
+                  manifest.recipients().empty() ? "" : ", encrypted",
+                  manifest.keyspaces().empty()
+                      ? " It has no keyspace; dropped ones and unfinished restores are not saved."
+                      : ""));
+  return run.ExitFor(MissingIn(manifest), "the backup");
 }
 
 void PrintFollowed(Context& context, const Snapshot& snapshot) {
   uint64_t records = 0;
   for (const SavedKeyspace& keyspace : snapshot.manifest.keyspaces()) {
     for (const SavedFile& file : keyspace.files()) {
-      records += file.records();
+      records += IsRestorable(keyspace) ? file.records() : 0;
     }
   }
   const bool full = snapshot.manifest.previous().empty();
@@ -77,12 +110,25 @@ void PrintFollowed(Context& context, const Snapshot& snapshot) {
     context.WriteLine({{"time", snapshot.manifest.time()},
                        {"backup", snapshot.backup},
                        {"full", full},
-                       {"records", records}});
+                       {"records", records},
+                       {"missing", MissingIn(snapshot.manifest)}});
   } else {
-    context.Write(fmt::format("{}  {}, {}\n", snapshot.manifest.time(),
-                              full ? "full backup" : "changes", Counted(records, "record")));
+    context.Write(fmt::format("{}  {}, {}{}\n", snapshot.manifest.time(),
+                              full ? "full backup" : "changes", Counted(records, "record"),
+                              MissingIn(snapshot.manifest).empty() ? "" : ", incomplete"));
   }
   std::fflush(stdout);
+}
+
+void PruneBehind(BackupRun& run, Retention retention, const Manifest& source) {
+  retention.like = &source;
+  const absl::Status status = run.Prune(retention, /*dry_run=*/false, [&run](const Backup& backup) {
+    run.Notify("pruned", "deleted " + backup.name);
+  });
+  if (!status.ok()) {
+    run.Notify("not-pruned",
+               "old backups stay until the next full backup: " + std::string(status.message()));
+  }
 }
 
 int RunBackupFollow(Context& context, const BackupFlags& flags) {
@@ -93,160 +139,103 @@ int RunBackupFollow(Context& context, const BackupFlags& flags) {
                                         : "--full-every: a time such as 12h or 7d");
   }
   BackupRun run(context);
+  const auto retention = RetentionOf(flags.retention);
+  auto options =
+      !retention.ok() && flags.retention.keep_for ? retention.status() : WriterOptionsOf(flags);
+  if (!options.ok()) {
+    return run.Fail(options.status());
+  }
+  options->follow_for = full_every;
+  // One keyspace that is down must not hold up the snapshots of the others for many intervals.
+  const ClusterLink::Options usual;
+  const Duration timeout = std::clamp<Duration>(*interval, usual.brief_timeout, usual.timeout);
   FileStore* const store = run.OpenStore(flags.store);
-  ClusterLink* const link = store == nullptr ? nullptr : run.Connect(flags.bytes_per_second);
-  if (link == nullptr || CheckNames(context, flags) != kExitDone) {
+  ClusterLink* const link =
+      store == nullptr ? nullptr : run.Connect(flags.bytes_per_second, timeout);
+  if (link == nullptr) {
     return kExitUsage;
   }
-  BackupWriter writer(link, store,
-                      {.names = flags.names, .follow_for = full_every, .seed = KernelSeed()});
-  for (bool is_first = true;; is_first = false) {
-    const MonotonicTime next = link->Now() + *interval;
+  BackupWriter writer(link, store, *options);
+  std::string backup;  // of the last snapshot
+  uint32_t failures = 0;
+  for (MonotonicTime next;; link->SleepUntil(next)) {
+    next = link->Now() + *interval;
     const auto saved = writer.Save();
     run.EndProgress();
-    if (saved.ok() && saved->changed) {
-      PrintFollowed(context, saved->snapshot);
-    } else if (!saved.ok() && is_first) {
-      return run.Fail(saved.status());
-    } else if (!saved.ok()) {
+    if (!saved.ok()) {
+      if (failures == 0 && retention.ok() && link->ResultOf(saved.status()) == nullptr) {
+        PruneBehind(run, *retention, writer.source());  // the store may be full
+      }
+      if (backup.empty() || ++failures == flags.failures_max) {
+        return FailSaving(run, writer, saved.status());
+      }
       run.Notify("failed", "no snapshot this time: " + std::string(saved.status().message()));
+      continue;
     }
-    link->SleepUntil(next);
+    failures = 0;
+    const Snapshot& snapshot = saved->snapshot;
+    if (saved->changed) {
+      PrintFollowed(context, snapshot);
+    }
+    if (const Missing missing = MissingIn(snapshot.manifest); !missing.empty()) {
+      run.Notify("incomplete", "the snapshot lacks " + MissingText(missing));
+    }
+    if (std::exchange(backup, snapshot.backup) != snapshot.backup && retention.ok()) {
+      PruneBehind(run, *retention, writer.source());
+    }
   }
 }
 
-uint64_t SizeOf(const Backup& backup) {
-  uint64_t bytes = 0;
-  for (const auto& [name, size] : backup.files) {
-    bytes += size;
-  }
-  return bytes;
-}
+struct RunningJob {
+  std::vector<std::string> keyspaces;
+  uint64_t keep_ms = 0;
+};
 
-// Runs a command that needs no cluster, and a store that has backups.
-template <int (*kCommand)(Context&, const BackupFlags&, BackupRun&, FileStore&,
-                          std::vector<Backup>)>
-int WithBackups(Context& context, const BackupFlags& flags) {
-  BackupRun run(context);
-  FileStore* const store = run.OpenStore(flags.store);
-  if (store == nullptr) {
-    return kExitUsage;
+// Lists the jobs, or ends those that the flags choose and lists them.
+int RunBackupJobs(Context& context, client::Client* /*client*/, const BackupFlags& flags) {
+  ClusterLink link = LinkOf(context);
+  kv::v1::GetClusterStateRequest request;
+  request.set_with_hidden(true);
+  const auto cluster = link.Call(std::move(request));
+  if (!cluster.ok()) {
+    return context.Fail(*link.ResultOf(cluster.status()));
   }
-  auto backups = ListBackups(*store);
-  if (backups.ok() && backups->empty()) {
-    backups = absl::NotFoundError(fmt::format("{} has no backup", store->Locate("")));
+  std::map<uint64_t, RunningJob> jobs;
+  for (const kv::v1::Keyspace& keyspace : cluster->keyspaces()) {
+    for (const kv::v1::BackupJob& job : keyspace.backups()) {
+      if (flags.job.empty() || flags.job == JobText(job.job_id())) {
+        RunningJob& running = jobs[job.job_id()];
+        running.keyspaces.push_back(keyspace.name());
+        running.keep_ms = std::max(running.keep_ms, job.keep_ms());
+      }
+    }
   }
-  return backups.ok() ? kCommand(context, flags, run, *store, *std::move(backups))
-                      : run.Fail(backups.status());
-}
-
-int ListCommand(Context& context, const BackupFlags& /*flags*/, BackupRun& run, FileStore& store,
-                std::vector<Backup> backups) {
-  Table table({"backup", "last snapshot", "snapshots", "size", "keyspaces"});
+  if (jobs.empty() && !flags.job.empty()) {
+    return context.FailAs(kExitNotFound, "not-found",
+                          "there is no such job; `kvctl backup jobs` lists them");
+  }
+  const bool ends = flags.all_jobs || !flags.job.empty();
+  Table table({"job", "lapses within", "keyspaces"});
   Json all = Json::array();
-  absl::Status damage;
-  for (const Backup& backup : backups) {
-    std::vector<std::string> times;
-    times.reserve(backup.manifests.size());
-    for (const std::string& manifest : backup.manifests) {
-      times.push_back(TimeText(TimeInName(manifest)));
+  for (const auto& [id, job] : jobs) {
+    if (ends) {
+      kv::v1::RegisterBackupRequest end;
+      end.set_job_id(id);
+      end.set_end(true);
+      end.mutable_names()->Assign(job.keyspaces.begin(), job.keyspaces.end());
+      if (const auto ended = link.Call(std::move(end)); !ended.ok()) {
+        return context.Fail(*link.ResultOf(ended.status()));
+      }
+      context.NoteApplied("some jobs were ended");
     }
-    const auto last =
-        times.empty() ? Manifest() : ReadManifest(store, backup.name, backup.manifests.back());
-    damage.Update(last.status());
-    const Manifest manifest = last.value_or(Manifest());
-    std::vector<std::string> names;
-    for (const SavedKeyspace& keyspace : manifest.keyspaces()) {
-      names.push_back(keyspace.name());
-    }
-    const uint64_t bytes = SizeOf(backup);
-    table.Add({backup.name, times.empty() ? "unfinished" : times.back(),
-               fmt::to_string(times.size()),
-               context.format() == Format::kTable ? BytesText(bytes) : fmt::to_string(bytes),
-               last.ok() ? FirstOf(names, 3, names.size()) : "unreadable"});
-    all.push_back({{"backup", backup.name},
-                   {"cluster_id", manifest.cluster_id()},
-                   {"snapshots", times},
-                   {"bytes", bytes},
-                   {"keyspaces", names}});
+    table.Add({JobText(id), ends ? "ended" : DurationText(job.keep_ms),
+               FirstOf(job.keyspaces, 3, job.keyspaces.size())});
+    all.push_back({{"job", JobText(id)},
+                   {"keep_ms", job.keep_ms},
+                   {"keyspaces", job.keyspaces},
+                   {"ended", ends}});
   }
-  context.Print(table, {{"backups", std::move(all)}}, "backups");
-  std::fflush(stdout);
-  return damage.ok() ? kExitDone : run.Fail(damage);
-}
-
-int VerifyCommand(Context& context, const BackupFlags& flags, BackupRun& run, FileStore& store,
-                  std::vector<Backup> backups) {
-  const Backup newest = std::ranges::max(backups, {}, &Backup::last_manifest);
-  if (newest.manifests.empty()) {
-    return run.Fail(absl::NotFoundError(store.Locate("") + " has no finished backup"));
-  }
-  std::erase_if(backups, [&](const Backup& backup) {
-    if (backup.manifests.empty() && (!flags.newest || backup.name > newest.name)) {
-      run.Notify("unfinished", store.Locate(backup.name) +
-                                   " has no manifest: it is unfinished, and cannot be restored");
-    }
-    return backup.manifests.empty() || (flags.newest && backup.name != newest.name);
-  });
-  ProgressState read;
-  for (const Backup& backup : backups) {
-    read.bytes_total += SizeOf(backup);
-  }
-  Table table({"backup", "snapshots", "result"});
-  Json all = Json::array();
-  std::vector<absl::Status> faults;
-  for (const Backup& backup : backups) {
-    std::vector<std::string> messages;
-    for (const absl::Status& fault : VerifyBackup(store, backup, [&](const SavedFile& file) {
-           run.ShowProgress(read.records += file.records(), read.bytes += file.bytes(),
-                            read.bytes_total);
-         })) {
-      faults.push_back(fault);
-      messages.emplace_back(fault.message());
-    }
-    table.Add({backup.name, fmt::to_string(backup.manifests.size()),
-               messages.empty() ? "ok" : Counted(messages.size(), "bad file")},
-              messages.empty() ? Table::Mark::kNone : Table::Mark::kBad);
-    all.push_back({{"backup", backup.name}, {"ok", messages.empty()}, {"faults", messages}});
-  }
-  run.EndProgress();
-  context.Print(table, {{"backups", std::move(all)}}, "backups");
-  std::fflush(stdout);
-  for (size_t i = 0; i + 1 < faults.size() && !context.json(); ++i) {
-    run.Notify("", std::string(faults[i].message()));
-  }
-  return faults.empty() ? kExitDone : run.Fail(faults.back());
-}
-
-int PruneCommand(Context& context, const BackupFlags& flags, BackupRun& run, FileStore& store,
-                 std::vector<Backup> backups) {
-  const auto keep_for = LongDuration(flags.keep_for.value_or(""));
-  if (flags.keep_for ? !keep_for : !flags.keep) {
-    return context.FailUsage(flags.keep_for ? "--keep-for: a time with its unit, such as 30d"
-                                            : "say what to keep: --keep 7, or --keep-for 30d");
-  }
-  const absl::Time now = absl::Now();
-  const auto unwanted =
-      BackupsToPrune(store, std::move(backups),
-                     {.keep = flags.keep.value_or(1),
-                      .keep_from = keep_for ? now - *keep_for : absl::InfiniteFuture()},
-                     now);
-  if (!unwanted.ok()) {
-    return run.Fail(unwanted.status());
-  }
-  Table table({"backup", "size", "deleted"});
-  Json all = Json::array();
-  for (const Backup& backup : *unwanted) {
-    if (const absl::Status status =
-            flags.dry_run ? absl::OkStatus() : DeleteBackup(store, backup.name);
-        !status.ok()) {
-      return run.Fail(status);
-    }
-    table.Add({backup.name, BytesText(SizeOf(backup)), flags.dry_run ? "no (dry run)" : "yes"});
-    all.push_back(
-        {{"backup", backup.name}, {"bytes", SizeOf(backup)}, {"deleted", !flags.dry_run}});
-  }
-  context.Print(table, {{"backups", std::move(all)}}, "backups");
+  context.Print(table, {{"jobs", std::move(all)}}, "jobs");
   return kExitDone;
 }
 
@@ -257,8 +246,17 @@ void AddSavingCommands(Command& backup, BackupFlags& flags) {
                                RunBackupFollow, flags);
   for (Command* const command : {&create, &follow}) {
     AddStoreFlags(*command, flags.store);
-    command->Argument("[NAME]", &flags.names, "keyspaces; default: all, and the users")
+    command->Argument("[NAME]", &flags.writer.names, "keyspaces; default: all, and the users")
         .CompleteAs("KEYSPACE");
+    command
+        ->Flag("--exclude KEYSPACE", &flags.writer.excluded, "leave this one out; may be repeated")
+        .NoEnvironment()
+        .NotEmpty()
+        .Excludes({"NAME"});
+    command
+        ->Flag("--encrypt-to KEY", &flags.writer.recipients,
+               "a public key of age, or a file of them; may be repeated")
+        .NotEmpty();
     AddRateFlag(*command, &flags.bytes_per_second);
   }
   follow.Flag("--interval TIME", &flags.interval, "the time between snapshots")
@@ -266,9 +264,15 @@ void AddSavingCommands(Command& backup, BackupFlags& flags) {
       .Default(flags.interval);
   follow.Flag("--full-every TIME", &flags.full_every, "the time between full backups")
       .Default(flags.full_every);
+  follow
+      .Flag("--failures-max COUNT", &flags.failures_max,
+            "exit after so many failed snapshots in a row; 0: never")
+      .Default(fmt::to_string(flags.failures_max));
+  AddRetentionFlags(follow, flags.retention).NoEnvironment();  // the variable is meant for prune
   create.examples = {{"kvctl backup create /srv/backups", "save all keyspaces, and the users"},
                      {"kvctl backup create s3://backups/shop orders", "save one keyspace in S3"}};
-  follow.examples = {{"kvctl backup follow /srv/backups", "make every minute restorable"}};
+  follow.examples = {{"kvctl backup follow /srv/backups --keep-for 30d",
+                      "save changes every minute, and keep a month"}};
 }
 
 }  // namespace
@@ -277,21 +281,14 @@ void AddBackupCommand(Command& root) {
   auto& flags = root.NewFlags<BackupFlags>();
   Command& backup = root.Add("backup", "Create, list, verify and prune backups");
   AddSavingCommands(backup, flags);
-  Command& list = backup.Add("list", "List the backups", WithBackups<ListCommand>, flags);
-  Command& verify = backup.Add("verify", "Read all files of the backups and check them",
-                               WithBackups<VerifyCommand>, flags);
-  Command& prune = backup.Add("prune", "Delete old backups, but never the newest",
-                              WithBackups<PruneCommand>, flags);
-  for (Command* const command : {&list, &verify, &prune}) {
-    AddStoreFlags(*command, flags.store);
-  }
-  verify.Flag("--newest", &flags.newest, "only the newest backup").NoEnvironment();
-  prune.Flag("--keep COUNT", &flags.keep, "keep so many backups").NoEnvironment().Range(1);
-  prune.Flag("--keep-for TIME", &flags.keep_for, "keep what a restore to that long ago needs");
-  prune.Flag("--dry-run", &flags.dry_run, "only show what would be deleted");
-  list.examples = {{"kvctl backup list /srv/backups", "needs no cluster"}};
-  verify.examples = {{"kvctl backup verify /srv/backups", "name each file that is damaged"}};
-  prune.examples = {{"kvctl backup prune /srv/backups --keep-for 30d", "keep a month"}};
+  AddCatalogCommands(backup);
+  Command& jobs = backup.Add("jobs", "List the backups and clones for which changes are kept",
+                             RunBackupJobs, flags);
+  Command& end = backup.Add("end", "End the job of a backup that was killed", RunBackupJobs, flags);
+  end.Argument("JOB", &flags.job, "as `kvctl backup jobs` shows it").NotEmpty();
+  end.Flag("--all", &flags.all_jobs, "end all jobs").NoEnvironment().Excludes({"JOB"});
+  jobs.examples = {{"kvctl backup jobs", "show what is running, or was killed"}};
+  end.examples = {{"kvctl backup end --all", "stop keeping changes for backups"}};
 }
 
 }  // namespace quorate::kvctl

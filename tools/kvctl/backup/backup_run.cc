@@ -1,28 +1,70 @@
 #include "tools/kvctl/backup/backup_run.h"
 
+#include <algorithm>
 #include <chrono>
+#include <cstdio>
 #include <cstdlib>
 #include <functional>
 #include <utility>
 
 #include "absl/strings/strip.h"
+#include "absl/time/clock.h"
 #include "common/text_parsing.h"
 #include "fmt/format.h"
 #include "tools/kvctl/backup/file_names.h"
-#include "tools/kvctl/backup/s3_store.h"
+#include "tools/kvctl/backup/s3/s3_store.h"
+#include "tools/kvctl/cli/byte_argument.h"
 #include "tools/kvctl/output/encoding.h"
 #include "tools/kvctl/output/text_format.h"
 
 namespace quorate::kvctl {
+
+std::optional<absl::Duration> LongDuration(const std::string& text) {
+  const double milliseconds = ParseMilliseconds(text).value_or(0);
+  return milliseconds > 0 ? std::optional(absl::Milliseconds(milliseconds)) : std::nullopt;
+}
+
+absl::StatusOr<Retention> RetentionOf(const RetentionFlags& flags) {
+  const auto keep_for = LongDuration(flags.keep_for.value_or(""));
+  if (flags.keep_for ? !keep_for : !flags.keep) {
+    return absl::InvalidArgumentError(flags.keep_for
+                                          ? "--keep-for: a time with its unit, such as 30d"
+                                          : "say what to keep: --keep 7, or --keep-for 30d");
+  }
+  return Retention{.keep = flags.keep.value_or(1), .keep_for = keep_for};
+}
+
+Option& AddRetentionFlags(Command& command, RetentionFlags& flags) {
+  command.Flag("--keep COUNT", &flags.keep, "keep so many backups").NoEnvironment().Range(1);
+  return command.Flag("--keep-for TIME", &flags.keep_for,
+                      "keep what a restore to that long ago needs");
+}
+
+void AddIdentityFlag(Command& command, std::string* identity) {
+  // The file is read only once, since it may be a pipe.
+  const Option::Parse read = [identity](const std::string& path) -> std::string {
+    if (path.find("AGE-SECRET-KEY-") != std::string::npos) {
+      return "name the key's file, not the key";
+    }
+    const auto text = ReadByteArgument(path == "-" ? path : "@" + path, Encoding::kText);
+    *identity = text.value_or("");
+    return identity->empty() ? path + " cannot be read, or is empty" : "";
+  };
+  command.Flag("--identity FILE", read,
+               "the secret key of an encrypted backup; - for standard input");
+}
 
 void AddStoreFlags(Command& command, StoreFlags& flags) {
   command.Argument("URL", &flags.url, "a directory, or s3://BUCKET/PREFIX")
       .NotEmpty()
       .CompleteAs("FILE");
   command.Flag("--s3-endpoint URL", &flags.s3.endpoint, "default: $AWS_ENDPOINT_URL, or Amazon S3");
-  command.Flag("--s3-region NAME", &flags.s3.region, "default: $AWS_REGION, or us-east-1");
+  command.Flag("--s3-region NAME", &flags.s3.region, "default: $AWS_REGION, or the profile's");
   command.Flag("--s3-credentials FILE", &flags.s3.credentials_file,
                "default: $AWS_ACCESS_KEY_ID and $AWS_SECRET_ACCESS_KEY, or ~/.aws/credentials");
+  command.Flag("--s3-profile NAME", &flags.s3.profile, "of the AWS files; default: $AWS_PROFILE");
+  command.Flag("--s3-addressing STYLE", &flags.s3.addressing,
+               "path, or virtual for the bucket in the host name");
 }
 
 void AddRateFlag(Command& command, uint64_t* bytes_per_second) {
@@ -46,6 +88,9 @@ FileStore* BackupRun::OpenStore(const StoreFlags& flags) {
       const char* const value = std::getenv(name);
       return std::string(value == nullptr ? "" : value);
     });
+    if (settings.ok() && context_.options().typed_flags.contains("--timeout")) {
+      settings->timeout = std::max<Duration>(context_.options().timeout, std::chrono::seconds(10));
+    }
     auto opened = settings.ok() ? OpenS3(*std::move(settings),
                                          [this](const auto& why) { Notify("waiting", why); })
                                 : settings.status();
@@ -62,20 +107,62 @@ FileStore* BackupRun::OpenStore(const StoreFlags& flags) {
   return store_.get();
 }
 
-ClusterLink* BackupRun::Connect(uint64_t bytes_per_second) {
+ClusterLink* BackupRun::Connect(uint64_t bytes_per_second, Duration default_timeout) {
   client::Client* const client = context_.Connect();
   if (client == nullptr) {
     return nullptr;
   }
   ClusterLink::Options options{.first_timeout = context_.options().timeout,
+                               .timeout = default_timeout,
                                .bytes_per_second = bytes_per_second,
                                .notify = std::bind_front(&BackupRun::Notify, this),
                                .on_progress = std::bind_front(&BackupRun::ShowProgress, this)};
   if (context_.options().typed_flags.contains("--timeout")) {
-    options.timeout = options.first_timeout;
+    options.timeout = options.brief_timeout = options.first_timeout;
   }
   link_ = std::make_unique<ClusterLink>(&client::ClientCore::Of(*client), &clock_, options);
   return link_.get();
+}
+
+absl::Status BackupRun::Prune(const Retention& retention, bool dry_run,
+                              absl::FunctionRef<void(const Backup&)> on_backup) {
+  const auto plan =
+      PlanPruning(*store_, retention, link_ == nullptr ? absl::Now() : link_->WallNow());
+  if (!plan.ok()) {
+    return plan.status();
+  }
+  for (const std::string& warning : plan->warnings) {
+    Notify("warning", warning);
+  }
+  // One that is locked or another user's must not keep the others from being deleted.
+  absl::Status first_error;
+  for (const std::string& name : plan->unwanted) {
+    const auto backup = ListBackup(*store_, name);
+    const absl::Status status =
+        backup.ok() && !dry_run ? DeleteBackup(*store_, *backup) : backup.status();
+    first_error.Update(status);
+    if (absl::IsUnavailable(status)) {
+      break;
+    }
+    if (status.ok() && !backup->files.empty()) {
+      on_backup(*backup);
+    }
+  }
+  return first_error;
+}
+
+int BackupRun::ExitFor(const Missing& missing, std::string_view subject) {
+  if (missing.empty()) {
+    return kExitDone;
+  }
+  std::fflush(stdout);
+  PrintError(context_.json(),
+             {.command = context_.command(),
+              .code = kExitIncomplete,
+              .reason = "incomplete",
+              .outcome = "done",
+              .message = fmt::format("{} lacks {}", subject, MissingText(missing))});
+  return kExitIncomplete;
 }
 
 void BackupRun::Notify(std::string_view state, std::string_view text) {
@@ -84,7 +171,7 @@ void BackupRun::Notify(std::string_view state, std::string_view text) {
 }
 
 void BackupRun::ShowProgress(uint64_t records, uint64_t bytes, uint64_t total) {
-  if (!context_.json()) {
+  if (!context_.json() && std::exchange(records_shown_, records) != records) {
     progress_.Update(
         {.records = records, .bytes = bytes, .bytes_total = total, .seconds = seconds()});
   }
@@ -110,7 +197,12 @@ int BackupRun::Fail(const absl::Status& error) {
                              message);
     case absl::StatusCode::kAborted:
     case absl::StatusCode::kUnavailable:
-      return context_.FailAs(kExitCannotServe, ReasonName(client::Reason::kCannotServe), message);
+      PrintError(context_.json(), {.command = context_.command(),
+                                   .code = kExitCannotServe,
+                                   .reason = ReasonName(client::Reason::kCannotServe),
+                                   .message = message,
+                                   .is_of_cluster = absl::IsAborted(error)});
+      return kExitCannotServe;
     case absl::StatusCode::kDataLoss:
       return context_.FailAs(kExitRefused, ReasonName(client::Reason::kCorrupt), message);
     default:
@@ -118,30 +210,51 @@ int BackupRun::Fail(const absl::Status& error) {
   }
 }
 
-void PrintSnapshot(Context& context, const Snapshot& snapshot, Json json) {
-  Table table({"keyspace", "state of", "records", "size"});
-  json["backup"] = snapshot.backup;
-  json["time"] = snapshot.manifest.time();
-  json["keyspaces"] = Json::array();
-  for (const SavedKeyspace& keyspace : snapshot.manifest.keyspaces()) {
-    uint64_t records = 0;
-    uint64_t bytes = 0;
-    for (const SavedFile& file : keyspace.files()) {
-      records += file.records();
-      bytes += file.bytes();
-    }
-    const std::string& time =
-        HasSnapshots(keyspace) ? snapshot.manifest.time() : keyspace.scanned_from();
-    table.Add({keyspace.name(), Printable(time) + (HasSnapshots(keyspace) ? "" : " or later"),
-               fmt::to_string(records),
-               context.format() == Format::kTable ? BytesText(bytes) : fmt::to_string(bytes)});
-    json["keyspaces"].push_back({{"name", keyspace.name()},
-                                 {"time", time},
-                                 {"snapshot", HasSnapshots(keyspace)},
-                                 {"records", records},
-                                 {"bytes", bytes}});
+std::string MissingText(const Missing& missing) {
+  std::vector<std::string> parts;
+  for (const auto& [name, why] : missing) {
+    parts.push_back(parts.size() < 3 ? fmt::format("{} ({})", name, why) : name);
   }
-  context.Print(table, json);
+  return FirstOf(parts, 20, parts.size());
+}
+
+void PrintSnapshots(Context& context, const std::vector<Snapshot>& snapshots, Json json) {
+  Table table({"keyspace", "state of", "records", "size", "changes"});
+  json["backup"] = snapshots.front().backup;
+  json["time"] = snapshots.front().manifest.time();
+  json["cluster_id"] = snapshots.front().manifest.cluster_id();
+  json["keyspaces"] = Json::array();
+  bool has_changes = false;
+  for (const Snapshot& snapshot : snapshots) {
+    for (const SavedKeyspace& keyspace : snapshot.manifest.keyspaces()) {
+      if (!IsRestorable(keyspace)) {
+        continue;
+      }
+      const auto copy = snapshot.full_copy_files.find(keyspace.keyspace_id());
+      uint64_t records = 0;
+      uint64_t changes = 0;
+      uint64_t bytes = 0;
+      for (int i = 0; i < keyspace.files_size(); ++i) {
+        (copy == snapshot.full_copy_files.end() || i < copy->second ? records : changes) +=
+            keyspace.files(i).records();
+        bytes += keyspace.files(i).bytes();
+      }
+      has_changes |= changes != 0;
+      const std::string time = TimeText(TimeOfCopy(snapshot.manifest, keyspace));
+      table.Add({keyspace.name(), time + (HasSnapshots(keyspace) ? "" : " or later"),
+                 fmt::to_string(records),
+                 context.format() == Format::kTable ? BytesText(bytes) : fmt::to_string(bytes),
+                 fmt::to_string(changes)});
+      json["keyspaces"].push_back({{"name", keyspace.name()},
+                                   {"time", time},
+                                   {"snapshot", HasSnapshots(keyspace)},
+                                   {"records", records},
+                                   {"bytes", bytes},
+                                   {"changes", changes},
+                                   {"backup", snapshot.backup}});
+    }
+  }
+  context.Print(has_changes ? table : table.Without("changes"), json);
 }
 
 }  // namespace quorate::kvctl

@@ -3,13 +3,15 @@
 #define TOOLS_KVCTL_BACKUP_BACKUP_RUN_H_
 
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "common/clock.h"
 #include "tools/kvctl/admin/cluster_link.h"
-#include "tools/kvctl/backup/catalog.h"
-#include "tools/kvctl/backup/s3_settings.h"
+#include "tools/kvctl/backup/retention.h"
+#include "tools/kvctl/backup/s3/s3_settings.h"
 #include "tools/kvctl/cli/command.h"
 #include "tools/kvctl/import/progress.h"
 
@@ -20,9 +22,24 @@ struct StoreFlags {
   S3Flags s3{};
 };
 
+struct RetentionFlags {
+  std::optional<uint32_t> keep;
+  std::optional<std::string> keep_for;
+};
+
+// Returns nullopt unless the text is a time above zero, with its unit.
+[[nodiscard]] std::optional<absl::Duration> LongDuration(const std::string& text);
+// Fails with INVALID_ARGUMENT, also if neither flag is given.
+absl::StatusOr<Retention> RetentionOf(const RetentionFlags& flags);
+
 // Adds the argument URL and the flags for S3.
 void AddStoreFlags(Command& command, StoreFlags& flags);
 void AddRateFlag(Command& command, uint64_t* bytes_per_second);
+void AddIdentityFlag(Command& command, std::string* identity);
+// Returns --keep-for.
+Option& AddRetentionFlags(Command& command, RetentionFlags& flags);
+// Adds list, verify and prune.
+void AddCatalogCommands(Command& backup);
 
 // Connects one run of a backup, restore or clone command to the terminal. It shows notices and
 // progress, and turns errors into exit codes.
@@ -33,13 +50,20 @@ class BackupRun {
 
   // These report a usage error and return null if the flags are unusable. The run owns the result.
   [[nodiscard]] FileStore* OpenStore(const StoreFlags& flags);
-  [[nodiscard]] ClusterLink* Connect(uint64_t bytes_per_second);
+  [[nodiscard]] ClusterLink* Connect(uint64_t bytes_per_second,
+                                     Duration default_timeout = ClusterLink::Options().timeout);
+
+  // Deletes the backups that the store need not keep, and passes each to `on_backup`.
+  absl::Status Prune(const Retention& retention, bool dry_run,
+                     absl::FunctionRef<void(const Backup&)> on_backup);
 
   void Notify(std::string_view state, std::string_view text);
   void ShowProgress(uint64_t records, uint64_t bytes, uint64_t total);
   void EndProgress() { progress_.Clear(); }
   // Reports the error, and returns its exit code.
   int Fail(const absl::Status& error);
+  // Returns kExitDone if nothing is missing. Otherwise it reports what `subject` lacks.
+  int ExitFor(const Missing& missing, std::string_view subject);
   [[nodiscard]] double seconds() const;
 
  private:
@@ -47,12 +71,15 @@ class BackupRun {
   KernelClock clock_;
   const MonotonicTime began_ = clock_.Now();
   Progress progress_;
+  uint64_t records_shown_ = 0;
   std::unique_ptr<FileStore> store_;
   std::unique_ptr<ClusterLink> link_;
 };
 
-// Prints what a snapshot has of each keyspace. `json` gets the common fields after its own.
-void PrintSnapshot(Context& context, const Snapshot& snapshot, Json json);
+// Names what is missing, and why.
+[[nodiscard]] std::string MissingText(const Missing& missing);
+// Prints what the snapshots have of each keyspace. `json` gets the common fields after its own.
+void PrintSnapshots(Context& context, const std::vector<Snapshot>& snapshots, Json json);
 
 }  // namespace quorate::kvctl
 

@@ -1,14 +1,15 @@
 #include "tools/kvctl/backup/backup_writer.h"
 
 #include <algorithm>
+#include <map>
 #include <set>
 #include <utility>
 
 #include "common/routing_key.h"
 #include "fmt/format.h"
 #include "proto/error_detail.h"
+#include "tools/kvctl/backup/encryption.h"
 #include "tools/kvctl/backup/file_names.h"
-#include "tools/kvctl/output/encoding.h"
 
 namespace quorate::kvctl {
 namespace {
@@ -17,11 +18,32 @@ namespace {
 constexpr absl::Duration kResumeWithin = absl::Hours(1);
 // Each report changes the cluster state.
 constexpr Duration kReportEvery = std::chrono::seconds(50);
+// R2 and Google Cloud Storage refuse more writes of one object.
+constexpr Duration kProgressIntervalMin = std::chrono::seconds(1);
+// Other jobs may have begun backups at the same URL since.
+constexpr int kResumableBackupsMax = 8;
+// A restore holds the listing of one backup in memory.
+constexpr size_t kFollowedFilesMax = 250'000;
+
+uint64_t JobOf(const std::string& backup) { return RoutingHash(backup) | 1; }
+
+bool HasJob(const kv::v1::GetClusterStateResponse& cluster, uint64_t job_id) {
+  return std::ranges::any_of(cluster.keyspaces(), [job_id](const kv::v1::Keyspace& keyspace) {
+    return std::ranges::count(keyspace.backups(), job_id, &kv::v1::BackupJob::job_id) != 0;
+  });
+}
+
+void AssignSorted(const std::vector<std::string>& names,
+                  google::protobuf::RepeatedPtrField<std::string>* field) {
+  const std::set<std::string> distinct(names.begin(), names.end());
+  field->Assign(distinct.begin(), distinct.end());
+}
 
 std::string SettingsOf(const Manifest& manifest) {
   std::string settings = manifest.access().SerializeAsString();
   for (const SavedKeyspace& keyspace : manifest.keyspaces()) {
-    settings += fmt::format("{} {}", keyspace.keyspace_id(), keyspace.policy().SerializeAsString());
+    settings += fmt::format("{} {} {}", keyspace.keyspace_id(), IsRestorable(keyspace),
+                            keyspace.policy().SerializeAsString());
   }
   return settings;
 }
@@ -34,9 +56,12 @@ absl::Status MustBeginAgain(const std::string& why) {
 
 BackupWriter::BackupWriter(ClusterLink* link, FileStore* store, Options options)
     : link_(link), store_(store), options_(std::move(options)), random_(options_.seed) {
-  const std::set<std::string> distinct(options_.names.begin(), options_.names.end());
-  options_.names.assign(distinct.begin(), distinct.end());
+  AssignSorted(options_.names, blank_.mutable_names());
+  AssignSorted(options_.excluded, blank_.mutable_excluded());
+  AssignSorted(options_.recipients, blank_.mutable_recipients());
 }
+
+uint64_t BackupWriter::kept_job() const { return can_resume_ ? JobOf(backup_) : 0; }
 
 void BackupWriter::Open(std::string backup, Manifest state) {
   backup_ = std::move(backup);
@@ -44,115 +69,164 @@ void BackupWriter::Open(std::string backup, Manifest state) {
   settings_.clear();
   first_manifest_.clear();
   can_resume_ = false;
+  progress_at_.reset();
+  files_ = 0;
+  if (!state_.recipients().empty()) {  // their cursors have lost their keys
+    RemoveSaved(&state_, HasKeysLeft);
+  }
   file_ = RecordFileWriter();
-  reader_.emplace(link_, &state_, RoutingHash(backup_) | 1,
+  reader_.emplace(link_, &state_, JobOf(backup_),
                   [this](const auto& keyspace, const auto& page) { return Add(keyspace, page); });
 }
 
 void BackupWriter::OpenNew() {
   if (reader_) {
-    reader_->Register({}, /*end=*/true).IgnoreError();  // it lapses by itself
+    reader_->Abandon();
   }
-  Manifest state;
-  state.set_format(kBackupFormat);
-  state.mutable_names()->Assign(options_.names.begin(), options_.names.end());
-  Open(BackupName(link_->WallNow(), static_cast<uint32_t>(random_.Next())), std::move(state));
+  Open(BackupName(link_->WallNow(), static_cast<uint32_t>(random_.Next())), blank_);
 }
 
 absl::Status BackupWriter::Resume() {
-  kv::v1::GetClusterStateRequest request;
-  request.set_named_only(true);
-  const auto cluster = link_->Call(std::move(request));
-  const auto backups = cluster.ok() ? ListBackups(*store_) : cluster.status();
+  const auto cluster = link_->Call(kv::v1::GetClusterStateRequest());
+  const auto backups = cluster.ok() ? store_->ListFolders() : cluster.status();
   if (!backups.ok()) {
     return backups.status();
   }
-  const Backup newest = backups->empty() ? Backup() : backups->back();
-  const std::string last = newest.last_manifest();
-  if (const auto other =
-          last.empty() ? absl::NotFoundError("") : ReadManifest(*store_, newest.name, last);
-      other.ok() && other->cluster_id() != cluster->cluster_id()) {
-    link_->options().notify(
-        "other-cluster",
-        fmt::format("{} is of another cluster, and a restore of it will need --at {}",
-                    store_->Locate(newest.name), Printable(other->time())));
+  blank_.set_cluster_id(cluster->cluster_id());
+  for (const std::string& name : blank_.excluded()) {
+    if (std::ranges::count(cluster->keyspaces(), name, &kv::v1::Keyspace::name) == 0) {
+      link_->options().notify("not-found", "--exclude: no keyspace is named " + name);
+    }
   }
-  const auto read_if_ours = [&](const std::string& name) -> std::optional<Manifest> {
-    auto state = newest.files.contains(name) && (options_.follow_for || last.empty())
-                     ? ReadManifest(*store_, newest.name, name)
-                     : absl::NotFoundError("");
-    const bool is_ours = state.ok() && state->cluster_id() == cluster->cluster_id() &&
-                         std::ranges::equal(state->names(), options_.names);
-    return is_ours ? std::optional(*std::move(state)) : std::nullopt;
-  };
-  if (auto progress = read_if_ours(kProgressName);
-      progress && progress->previous() == last &&
-      link_->WallNow() - TimeOfText(progress->time()) < kResumeWithin) {
-    Open(newest.name, *std::move(progress));
-  } else if (auto manifest = read_if_ours(last)) {
-    Open(newest.name, *std::move(manifest));
-    ContinueAfter(last);
-  } else {
+  auto backup = backups->rbegin();
+  for (int tried = 0; backup != backups->rend() && tried < kResumableBackupsMax;
+       ++backup, ++tried) {
+    const absl::StatusOr<bool> is_ours = TryResume(*backup, *cluster, tried == 0);
+    if (absl::IsUnavailable(is_ours.status())) {
+      return is_ours.status();
+    }
+    if (!is_ours.ok()) {
+      link_->options().notify("unreadable",
+                              "ignoring a backup: " + std::string(is_ours.status().message()));
+    } else if (*is_ours) {
+      break;
+    }
+  }
+  if (!reader_) {
     OpenNew();
-    return absl::OkStatus();
   }
-  first_manifest_ = last.empty() ? "" : newest.manifests.front();
-  can_resume_ = true;
-  link_->options().notify("resumed", "continuing " + store_->Locate(backup_));
   return absl::OkStatus();
 }
 
+absl::StatusOr<bool> BackupWriter::TryResume(const std::string& backup,
+                                             const kv::v1::GetClusterStateResponse& cluster,
+                                             bool is_newest) {
+  const auto listed = ListBackup(*store_, backup);
+  if (!listed.ok()) {
+    return listed.status();
+  }
+  const bool has_progress = listed->files.contains(kProgressName);
+  const std::string last = listed->manifests.empty() ? "" : listed->manifests.back();
+  auto state = has_progress ? ReadManifest(*store_, backup, kProgressName) : Manifest();
+  const bool is_midway = has_progress && state.ok() && state->previous() == last &&
+                         link_->WallNow() - TimeOfText(state->time()) < kResumeWithin;
+  if (!is_midway && !last.empty()) {
+    state = ReadManifest(*store_, backup, last);
+  }
+  if (!state.ok()) {
+    return state.status();
+  }
+  if (is_newest && !last.empty() && state->cluster_id() != blank_.cluster_id()) {
+    link_->options().notify(
+        "other-cluster",
+        fmt::format("{} is of another cluster, and a restore of it may need --cluster {}",
+                    store_->Locate(backup), ShortClusterId(state->cluster_id())));
+  }
+  if (!HaveSameSource(*state, blank_) ||
+      !std::ranges::equal(state->recipients(), blank_.recipients()) ||
+      TimeOfText(state->time()) > link_->WallNow() + kClockTolerance) {
+    return false;
+  }
+  // `backup create` has ended its job, and its backup must stay that of one moment.
+  if (options_.follow_for && !HasJob(cluster, JobOf(backup))) {
+    return false;
+  }
+  if (last.empty() ? is_midway : options_.follow_for.has_value()) {
+    Open(backup, *std::move(state));
+    if (!is_midway) {
+      ContinueAfter(last);
+    }
+    first_manifest_ = last.empty() ? "" : listed->manifests.front();
+    can_resume_ = true;
+    progress_at_ = has_progress ? std::optional(link_->Now()) : std::nullopt;
+    files_ = listed->files.size();
+    link_->options().notify("resumed", "continuing " + store_->Locate(backup_));
+  }
+  return true;
+}
+
+bool BackupWriter::IsFullBackupDue() const {
+  const absl::Time now = link_->WallNow();
+  return !state_.previous().empty() &&
+         (!options_.follow_for || now - TimeInName(backup_) >= *options_.follow_for ||
+          files_ >= kFollowedFilesMax || TimeInName(state_.previous()) > now + kClockTolerance);
+}
+
 absl::StatusOr<BackupWriter::Saved> BackupWriter::Save() {
+  using enum ClusterReader::Tolerance;
   if (absl::Status status = reader_ ? absl::OkStatus() : Resume(); !status.ok()) {
     return status;
   }
-  if (!state_.previous().empty() && link_->WallNow() - TimeInName(backup_) >=
-                                        options_.follow_for.value_or(absl::ZeroDuration())) {
+  if (IsFullBackupDue()) {
     OpenNew();
   }
-  absl::StatusOr<Saved> saved = SaveNext();
-  for (int copies = 1;
-       copies < kFullCopiesMax && ReasonOf(saved.status()) == kv::v1::REASON_CHANGES_GONE;
-       ++copies) {
+  absl::StatusOr<Saved> saved = SaveNext(kOutages);
+  for (int copy = 2;
+       copy <= kFullCopiesMax && ReasonOf(saved.status()) == kv::v1::REASON_CHANGES_GONE; ++copy) {
     link_->options().notify(
         "restarted", "beginning a new full backup: " + std::string(saved.status().message()));
     OpenNew();
-    saved = SaveNext();
+    saved = SaveNext(copy < kFullCopiesMax ? kOutages : kOutagesAndLostChanges);
   }
   if (!saved.ok()) {
-    // After an error of the store, the state may be ahead of the files.
-    const bool cluster_failed = link_->ResultOf(saved.status()) != nullptr;
-    if (cluster_failed || absl::IsAborted(saved.status())) {
-      SaveProgress().IgnoreError();  // it only saves work
-    }
-    // Jobs are limited, and each try would leave another.
-    if (!can_resume_ && !cluster_failed) {
-      reader_->Register({}, /*end=*/true).IgnoreError();
+    can_resume_ &= ReasonOf(saved.status()) != kv::v1::REASON_CHANGES_GONE;
+    if (!can_resume_) {
+      reader_->Abandon();
+    } else if (link_->ResultOf(saved.status()) != nullptr || absl::IsAborted(saved.status())) {
+      // This only saves work. After an error of the store, the state may be ahead of the files.
+      SaveProgress().IgnoreError();
     }
     reader_.reset();
   }
   return saved;
 }
 
-absl::StatusOr<BackupWriter::Saved> BackupWriter::SaveNext() {
+absl::StatusOr<BackupWriter::Saved> BackupWriter::SaveNext(ClusterReader::Tolerance tolerance) {
   // Once it follows, a dropped keyspace must not end the backup of the others.
   const auto check_names = [this] {
     return has_saved_ ? absl::OkStatus() : reader_->CheckAllFound();
   };
-  absl::Status status = reader_->Begin();
+  absl::Status status = reader_->Begin(tolerance);
   status = status.ok() ? check_names() : status;
   status = status.ok() ? reader_->ReadSnapshot() : status;
   status = status.ok() ? check_names() : status;
   status = status.ok() ? ReadAccess() : status;
   status = status.ok() ? FlushFile() : status;
-  const absl::StatusOr<bool> has_progress = status.ok() ? CheckFilesExist() : status;
-  if (!has_progress.ok()) {
-    return has_progress.status();
+  status = status.ok() ? CheckFilesExist() : status;
+  if (!status.ok()) {
+    return status;
   }
   const bool has_news = state_.previous().empty() || SettingsOf(state_) != settings_ ||
                         std::ranges::any_of(state_.keyspaces(), [](const SavedKeyspace& keyspace) {
                           return keyspace.full() || !keyspace.files().empty();
                         });
+  const auto is_followed = [](const auto& each) {
+    return IsRestorable(each) && HasSnapshots(each);
+  };
+  if (!has_news && !std::ranges::all_of(state_.keyspaces(), IsRestorable) &&
+      std::ranges::none_of(state_.keyspaces(), is_followed)) {
+    return reader_->last_failure();
+  }
   Saved saved{.snapshot = {.backup = backup_, .name = state_.previous(), .manifest = {}},
               .changed = has_news};
   if (has_news) {
@@ -162,17 +236,23 @@ absl::StatusOr<BackupWriter::Saved> BackupWriter::SaveNext() {
     }
     saved.snapshot.name = *name;
   }
-  if (*has_progress) {
-    store_->Delete(PathIn(backup_, kProgressName)).IgnoreError();  // it is outdated, so ignored
+  if (std::exchange(progress_at_, std::nullopt)) {
+    store_->Delete(backup_, {kProgressName}).IgnoreError();  // it is outdated, so ignored
   }
   saved.snapshot.manifest = state_;
-  ContinueAfter(saved.snapshot.name);
   ReportSaved(saved.snapshot.manifest);
+  ContinueAfter(saved.snapshot.name);
   has_saved_ = true;
   return saved;
 }
 
 absl::Status BackupWriter::Add(const SavedKeyspace& keyspace, const kv::v1::RecordPage& page) {
+  if (page.erased()) {
+    if (keyspace.keyspace_id() == file_keyspace_) {
+      file_ = RecordFileWriter();
+    }
+    return absl::OkStatus();
+  }
   if (keyspace.keyspace_id() != file_keyspace_) {
     if (absl::Status status = FlushFile(); !status.ok()) {
       return status;
@@ -190,29 +270,39 @@ absl::Status BackupWriter::FlushFile() {
   SavedFile file;
   file.set_records(file_.records());
   bytes_since_progress_ += file_.line_bytes();
-  const std::string bytes = file_.Take();
+  std::string records = file_.Take();
   const auto keyspace =
       std::ranges::find(*state_.mutable_keyspaces(), file_keyspace_, &SavedKeyspace::keyspace_id);
   if (file.records() == 0 || keyspace == state_.keyspaces().end()) {
     return absl::OkStatus();
   }
-  file.set_bytes(bytes.size());
-  file.set_sha256(Sha256Of(bytes));
-  file.set_name(RecordsName(keyspace->name(), file.sha256()));
+  const auto bytes = Encrypt(std::move(records), options_.recipients);
+  if (!bytes.ok()) {
+    return bytes.status();
+  }
+  file.set_bytes(bytes->size());
+  file.set_sha256(Sha256Of(*bytes));
+  file.set_name(RecordsName(keyspace->name(), file.sha256())
+                    .append(options_.recipients.empty() ? "" : kEncryptedSuffix));
+  ++files_;
   *keyspace->add_files() = file;
-  return store_->Put(PathIn(backup_, file.name()), bytes);
+  return store_->Put(PathIn(backup_, file.name()), *bytes);
 }
 
 absl::Status BackupWriter::SaveProgress() {
   if (absl::Status status = FlushFile(); !status.ok()) {
     return status;
   }
-  if (std::exchange(bytes_since_progress_, 0) == 0) {
+  if (std::exchange(bytes_since_progress_, 0) == 0 ||
+      (progress_at_ && link_->Now() < *progress_at_ + kProgressIntervalMin)) {
     return absl::OkStatus();
   }
   Manifest progress = state_;
   progress.set_time(TimeText(link_->WallNow()));
-  absl::Status status = store_->Put(PathIn(backup_, kProgressName), ManifestText(progress));
+  const auto text = ManifestText(std::move(progress));
+  absl::Status status =
+      text.ok() ? store_->Put(PathIn(backup_, kProgressName), *text) : text.status();
+  progress_at_ = link_->Now();
   can_resume_ = can_resume_ || status.ok();
   return status;
 }
@@ -229,11 +319,12 @@ absl::Status BackupWriter::ReadAccess() {
   if (state_.has_access() && state_.access().epoch() == shown->access().epoch()) {
     return absl::OkStatus();
   }
+  state_.clear_users_failure();
   auto whole = shown->access().users().empty() ? shown->access()
                                                : link_->Call(kv::v1::ExportAccessRequest());
   if (absl::IsUnauthenticated(whole.status()) || absl::IsPermissionDenied(whole.status())) {
-    link_->options().notify("users-left-out",
-                            "the users are not saved: " + std::string(whole.status().message()));
+    state_.set_users_failure(std::string(whole.status().message()));
+    link_->options().notify("users-left-out", "the users are not saved: " + state_.users_failure());
     whole = shown->access();
     whole->clear_users();
     whole->clear_epoch();
@@ -244,20 +335,29 @@ absl::Status BackupWriter::ReadAccess() {
   return whole.status();
 }
 
-absl::StatusOr<bool> BackupWriter::CheckFilesExist() {
-  const auto files = store_->List(backup_);
-  if (!files.ok()) {
-    return files.status();
+absl::Status BackupWriter::CheckFilesExist() {
+  // Pruning deletes the manifests first, so a later snapshot need not list the whole backup.
+  std::map<std::string, std::vector<std::string>> names_by_prefix;
+  if (state_.previous().empty()) {
+    for (const SavedKeyspace& keyspace : state_.keyspaces()) {
+      for (const SavedFile& file : keyspace.files()) {
+        names_by_prefix[std::string(kRecordsPrefix)].push_back(file.name());
+      }
+    }
+  } else {
+    names_by_prefix = {{first_manifest_, {first_manifest_}},
+                       {state_.previous(), {state_.previous()}}};
   }
-  const auto has = [&](const std::string& name) { return files->contains(PathIn(backup_, name)); };
-  bool has_all = state_.previous().empty() || (has(state_.previous()) && has(first_manifest_));
-  for (const SavedKeyspace& keyspace : state_.keyspaces()) {
-    has_all = has_all && std::ranges::all_of(keyspace.files(), has, &SavedFile::name);
+  for (const auto& [prefix, names] : names_by_prefix) {
+    const auto files = store_->List(backup_, {.prefix = prefix});
+    if (!files.ok()) {
+      return files.status();
+    }
+    if (!std::ranges::all_of(names, [&](const auto& name) { return files->contains(name); })) {
+      return MustBeginAgain(fmt::format("files of {} were deleted", store_->Locate(backup_)));
+    }
   }
-  if (!has_all) {
-    return MustBeginAgain(fmt::format("files of {} were deleted", store_->Locate(backup_)));
-  }
-  return has(kProgressName);
+  return absl::OkStatus();
 }
 
 absl::StatusOr<std::string> BackupWriter::WriteManifest() {
@@ -265,9 +365,13 @@ absl::StatusOr<std::string> BackupWriter::WriteManifest() {
   const absl::Time time =
       std::max(TimeOfText(state_.time()), TimeInName(state_.previous()) + absl::Milliseconds(1));
   state_.set_time(TimeText(time));
-  const std::string text = ManifestText(state_);
-  std::string name = ManifestName(time, text);
-  if (absl::Status status = store_->Put(PathIn(backup_, name), text); !status.ok()) {
+  const auto text = ManifestText(state_);
+  if (!text.ok()) {
+    return text.status();
+  }
+  ++files_;
+  std::string name = ManifestName(time, *text);
+  if (absl::Status status = store_->Put(PathIn(backup_, name), *text); !status.ok()) {
     return status;
   }
   return name;
@@ -278,6 +382,7 @@ void BackupWriter::ContinueAfter(const std::string& name) {
   first_manifest_ = first_manifest_.empty() ? name : first_manifest_;
   can_resume_ = true;
   settings_ = SettingsOf(state_);
+  missing_ = MissingIn(state_);
   bytes_since_progress_ = 0;
   for (SavedKeyspace& keyspace : *state_.mutable_keyspaces()) {
     keyspace.clear_files();
@@ -287,13 +392,15 @@ void BackupWriter::ContinueAfter(const std::string& name) {
 
 void BackupWriter::ReportSaved(const Manifest& manifest) {
   std::vector<uint64_t> current;
+  bool has_new_copy = false;
   for (const SavedKeyspace& keyspace : manifest.keyspaces()) {
-    if (HasSnapshots(keyspace) || keyspace.full()) {
+    const bool is_new = keyspace.full() || missing_.contains(keyspace.name());
+    if (IsRestorable(keyspace) && (HasSnapshots(keyspace) || is_new)) {
+      has_new_copy |= is_new;
       current.push_back(keyspace.keyspace_id());
     }
   }
-  if (std::ranges::none_of(manifest.keyspaces(), &SavedKeyspace::full) && reported_at_ &&
-      link_->Now() < *reported_at_ + kReportEvery) {
+  if (!has_new_copy && reported_at_ && link_->Now() < *reported_at_ + kReportEvery) {
     return;
   }
   reported_at_ = link_->Now();

@@ -18,6 +18,8 @@ class BackupWriter {
  public:
   struct Options {
     std::vector<std::string> names{};  // empty: the whole cluster
+    std::vector<std::string> excluded{};
+    std::vector<std::string> recipients{};  // empty: nothing is encrypted
     // If set, later snapshots add only changes, until the full copy is this old.
     std::optional<absl::Duration> follow_for{};
     // A file ends once its lines have this size. One more page keeps it below kFileBytesMax.
@@ -33,24 +35,32 @@ class BackupWriter {
   // The pointers must outlive it.
   BackupWriter(ClusterLink* link, FileStore* store, Options options);
 
-  // Saves one snapshot. After an error it may be called again. ABORTED means that the cluster could
-  // not take the snapshot.
+  // Saves one snapshot, which lacks the keyspaces that cannot be read (MissingIn). After an error
+  // it may be called again. ABORTED means that the cluster could not take the snapshot.
   absl::StatusOr<Saved> Save();
+  // Returns the cluster, once it has answered, and the selection of keyspaces.
+  [[nodiscard]] const Manifest& source() const { return blank_; }
+  // Returns the job that a failed Save has left because the backup can be resumed, or 0.
+  [[nodiscard]] uint64_t kept_job() const;
 
  private:
   static constexpr int kFullCopiesMax = 3;
 
-  // Continues the newest backup if it can, and else begins one.
+  // Continues the newest backup of the same source if it can, and else begins one.
   absl::Status Resume();
+  // Opens the backup if it can be continued. Returns whether older ones need not be tried.
+  absl::StatusOr<bool> TryResume(const std::string& backup,
+                                 const kv::v1::GetClusterStateResponse& cluster, bool is_newest);
+  [[nodiscard]] bool IsFullBackupDue() const;
   void Open(std::string backup, Manifest state);
   void OpenNew();
-  absl::StatusOr<Saved> SaveNext();
+  absl::StatusOr<Saved> SaveNext(ClusterReader::Tolerance tolerance);
   absl::Status Add(const SavedKeyspace& keyspace, const kv::v1::RecordPage& page);
   absl::Status FlushFile();
   absl::Status SaveProgress();
   absl::Status ReadAccess();
-  // Fails with CHANGES_GONE if the backup was pruned meanwhile. Returns whether it has progress.
-  absl::StatusOr<bool> CheckFilesExist();
+  // Fails with CHANGES_GONE if the backup was pruned meanwhile.
+  absl::Status CheckFilesExist();
   // Returns its name.
   absl::StatusOr<std::string> WriteManifest();
   // Makes the state that of a snapshot after the manifest `name`.
@@ -59,7 +69,8 @@ class BackupWriter {
 
   ClusterLink* const link_;
   FileStore* const store_;
-  Options options_;
+  const Options options_;
+  Manifest blank_;  // the state of a new backup
   SeededRandom random_;
   std::string backup_;
   Manifest state_;
@@ -67,6 +78,9 @@ class BackupWriter {
   std::string settings_;                 // the last manifest's keyspaces, policies and users
   std::string first_manifest_;
   bool can_resume_ = false;  // the store has a manifest or the progress of this backup
+  std::optional<MonotonicTime> progress_at_;  // set while the store has a progress file
+  size_t files_ = 0;                          // in this backup
+  Missing missing_;                           // from the last manifest
   RecordFileWriter file_;
   uint64_t file_keyspace_ = 0;
   size_t bytes_since_progress_ = 0;

@@ -1,4 +1,4 @@
-// Lists, searches, verifies and prunes the backups in a FileStore.
+// Lists and verifies the backups in a FileStore. It never lists the files of more than one at once.
 #ifndef TOOLS_KVCTL_BACKUP_CATALOG_H_
 #define TOOLS_KVCTL_BACKUP_CATALOG_H_
 
@@ -12,55 +12,67 @@
 
 namespace quorate::kvctl {
 
+// A snapshot that is dated further ahead was dated by a wrong clock.
+inline constexpr absl::Duration kClockTolerance = absl::Minutes(1);
+
 // One folder: a full copy, and the snapshots that follow it.
 struct Backup {
   std::string name;
   std::vector<std::string> manifests{};  // oldest first; empty: it is unfinished
-  FileSizes files{};                     // all, by their names in the folder
-
-  // A later snapshot has a greater name. Returns "" if the backup is unfinished.
-  [[nodiscard]] std::string last_manifest() const {
-    return manifests.empty() ? "" : manifests.back();
-  }
+  FileSizes files{};
+  uint64_t bytes = 0;
 };
 
 // One restorable moment.
 struct Snapshot {
   std::string backup;
-  std::string name;  // of its manifest
-  Manifest manifest;
-  // AddEarlierFiles sets this: by keyspace, the size of the files of its full copy.
-  std::map<std::string, uint64_t> full_copy_bytes{};
+  std::string name{};  // of its manifest
+  Manifest manifest{};
+  // AddEarlierFiles sets this: by keyspace id, how many of its files are its full copy.
+  std::map<uint64_t, int> full_copy_files{};
 };
 
-// Returns the backups in the order in which they began, or just the one named `only`.
-absl::StatusOr<std::vector<Backup>> ListBackups(FileStore& store, const std::string& only = "");
+// The last snapshot of a backup, small enough to be held for all backups at once. The manifest
+// lacks the users and files, and has one partition for all. The name is empty if there is none.
+struct Summary : Snapshot {
+  absl::Status status{};  // why the backup cannot be read
+  bool has_records = false;
 
-// Returns the last snapshot up to `at`. If `keyspace` is not empty, it must have that keyspace.
-// Otherwise it must have some, and one of a whole cluster is preferred. Fails with NOT_FOUND if
-// there is none.
-absl::StatusOr<Snapshot> FindSnapshot(FileStore& store, const std::vector<Backup>& backups,
-                                      absl::Time at, const std::string& keyspace);
+  // Returns the time of the snapshot, or else that at which the backup began.
+  [[nodiscard]] absl::Time time() const;
+};
+
+void SortNewestFirst(std::vector<Summary>* backups);
+
+// Lists the backup's files, or only its manifests.
+absl::StatusOr<Backup> ListBackup(FileStore& store, const std::string& name,
+                                  const NameFilter& filter = {});
+absl::StatusOr<Backup> ListManifests(FileStore& store, const std::string& name);
+
+// Summarizes every backup, the newest snapshot first. Each costs about two small requests. It fails
+// if the store does, but not if some backups are damaged or forbidden.
+absl::StatusOr<std::vector<Summary>> SummarizeBackups(FileStore& store);
+// Returns the summary of the backup's last snapshot up to `at`.
+[[nodiscard]] Summary SummaryAt(FileStore& store, const std::string& backup, absl::Time at);
+// Returns the only cluster whose id begins with `prefix`.
+absl::StatusOr<std::string> FindCluster(const std::vector<Summary>& backups,
+                                        const std::string& prefix);
+[[nodiscard]] inline std::string ShortClusterId(const std::string& id) { return id.substr(0, 8); }
+
 // Adds the files of the earlier manifests to the snapshot's keyspaces. Fails with DATA_LOSS if one
 // is missing or has the wrong size.
-absl::Status AddEarlierFiles(FileStore& store, const std::vector<Backup>& backups,
-                             Snapshot* snapshot);
+absl::Status AddEarlierFiles(FileStore& store, Snapshot* snapshot);
 
-// Reads every manifest and record of the backup. Returns an error for each file that fails.
-// `on_file` gets each file that was read.
-[[nodiscard]] std::vector<absl::Status> VerifyBackup(
-    FileStore& store, const Backup& backup, absl::FunctionRef<void(const SavedFile&)> on_file);
-
-// It applies to each cluster and each selection of keyspaces separately.
-struct Retention {
-  size_t keep = 1;                                // the newest finished backups; at least 1
-  absl::Time keep_from = absl::InfiniteFuture();  // and all that a restore from then on needs
+struct Verdict {
+  std::vector<std::string> faults;  // one for each damaged file
+  absl::Status unchecked;           // why it could not read on
+  Missing missing;                  // from the last snapshot
+  bool checksums_only = false;      // it is encrypted, and there was no key
 };
-// Returns the backups that are not to be kept, and those that were abandoned unfinished.
-absl::StatusOr<std::vector<Backup>> BackupsToPrune(FileStore& store, std::vector<Backup> backups,
-                                                   const Retention& retention, absl::Time now);
-// Deletes the manifests first, newest first, so that whatever is still listed can be restored.
-absl::Status DeleteBackup(FileStore& store, const std::string& backup);
+// Reads every manifest and record of the backup. `on_file` gets each file that was read.
+[[nodiscard]] Verdict VerifyBackup(FileStore& store, const Backup& backup,
+                                   const std::string& identity,
+                                   absl::FunctionRef<void(const SavedFile&)> on_file);
 
 }  // namespace quorate::kvctl
 

@@ -7,29 +7,61 @@
 #include "fmt/format.h"
 #include "proto/error_detail.h"
 #include "tools/kvctl/backup/file_names.h"
+#include "tools/kvctl/cli/context.h"
 
 namespace quorate::kvctl {
 namespace {
 
 using kv::v1::PartitionCursor;
 
-bool HasKeysLeft(const SavedKeyspace& keyspace) {
-  return !std::ranges::all_of(keyspace.partitions(), &PartitionCursor::keys_done);
+bool IsBeingCopied(const SavedKeyspace& keyspace) {
+  return IsRestorable(keyspace) && HasKeysLeft(keyspace);
+}
+
+const kv::v1::KeyspacePolicy& PolicyToSave(const kv::v1::Keyspace& keyspace) {
+  return keyspace.copy().target_id() != 0 ? keyspace.copy().from()
+         : keyspace.has_change()          ? keyspace.change().to()
+                                          : keyspace.policy();
+}
+
+std::vector<SavedKeyspace*> KeyspacesToPause(Manifest* state) {
+  std::vector<SavedKeyspace*> keyspaces;
+  for (SavedKeyspace& keyspace : *state->mutable_keyspaces()) {
+    if (IsRestorable(keyspace) && HasSnapshots(keyspace)) {
+      keyspaces.push_back(&keyspace);
+    }
+  }
+  return keyspaces;
 }
 
 }  // namespace
 
 absl::StatusOr<kv::v1::RegisterBackupResponse> ClusterReader::Register(
-    const std::vector<uint64_t>& backed_up, bool end) {
+    const std::vector<uint64_t>& backed_up, bool end, Patience patience) {
   kv::v1::RegisterBackupRequest request;
   *request.mutable_names() = state_->names();
+  *request.mutable_excluded() = state_->excluded();
   request.set_job_id(job_id_);
   request.set_end(end);
   request.mutable_backed_up()->Assign(backed_up.begin(), backed_up.end());
-  return link_->Call(std::move(request));
+  return link_->Call(std::move(request), /*dry_run=*/false, patience);
 }
 
-absl::Status ClusterReader::Reconcile(bool adds) {
+absl::Status ClusterReader::Begin(Tolerance tolerance) {
+  tolerance_ = tolerance;
+  erased_.clear();
+  dropped_.clear();
+  suspects_.clear();
+  for (SavedKeyspace& keyspace : *state_->mutable_keyspaces()) {
+    if (!IsRestorable(keyspace)) {
+      suspects_.insert(keyspace.keyspace_id());
+      keyspace.clear_failure();
+    }
+  }
+  return Reconcile(Additions::kNow);
+}
+
+absl::Status ClusterReader::Reconcile(Additions additions) {
   const auto now = Register();
   if (!now.ok()) {
     return now.status();
@@ -41,44 +73,77 @@ absl::Status ClusterReader::Reconcile(bool adds) {
   state_->set_cluster_id(now->cluster_id());
   state_->set_era(now->era());
   epoch_ = now->epoch();
-  for (const SavedKeyspace& saved : state_->keyspaces()) {
-    const auto found =
-        std::ranges::find(now->keyspaces(), saved.keyspace_id(), &kv::v1::Keyspace::keyspace_id);
-    if (found != now->keyspaces().end() && found->generation() != saved.generation()) {
-      return MakeError(
-          kv::v1::REASON_CHANGES_GONE, kv::v1::OUTCOME_NOT_DONE,
-          fmt::format("{} has got new partitions, so it must be read again", saved.name()));
-    }
-  }
-  google::protobuf::RepeatedPtrField<SavedKeyspace> before;
-  before.Swap(state_->mutable_keyspaces());
+  absl::Status status = Remove([&](const SavedKeyspace& saved) {
+    return std::ranges::count(now->keyspaces(), saved.keyspace_id(),
+                              &kv::v1::Keyspace::keyspace_id) == 0;
+  });
+  auto& keyspaces = *state_->mutable_keyspaces();
   for (const kv::v1::Keyspace& keyspace : now->keyspaces()) {
     const auto known =
-        std::ranges::find(before, keyspace.keyspace_id(), &SavedKeyspace::keyspace_id);
-    if (known == before.end() && (!adds || gone_.contains(keyspace.keyspace_id()))) {
-      continue;
-    }
-    SavedKeyspace& saved = *state_->add_keyspaces();
-    if (known != before.end()) {
-      saved.Swap(&*known);
-    }
-    *saved.mutable_policy() = keyspace.copy().target_id() != 0 ? keyspace.copy().from()
-                              : keyspace.has_change()          ? keyspace.change().to()
-                                                               : keyspace.policy();
-    if (known == before.end()) {
-      saved.set_name(keyspace.name());
-      saved.set_keyspace_id(keyspace.keyspace_id());
-      saved.set_generation(keyspace.generation());
-      saved.set_full(true);
-      saved.set_scanned_from(HasSnapshots(saved) ? "" : TimeText(link_->WallNow()));
-      for (uint32_t i = 0; i < keyspace.policy().partitions(); ++i) {
-        saved.add_partitions();
-      }
+        std::ranges::find(keyspaces, keyspace.keyspace_id(), &SavedKeyspace::keyspace_id);
+    if (known != keyspaces.end() && known->generation() != keyspace.generation()) {
+      status.Update(Tolerate(
+          &*known, MakeError(kv::v1::REASON_CHANGES_GONE, kv::v1::OUTCOME_NOT_DONE,
+                             fmt::format("{} has got new partitions, so it must be read again",
+                                         known->name()))));
+    } else if (known != keyspaces.end()) {
+      *known->mutable_policy() = PolicyToSave(keyspace);
+    } else if (additions == Additions::kNow && Selects(*state_, keyspace.name())) {
+      AddKeyspace(keyspace);
+    } else if (additions == Additions::kTooLate && dropped_.contains(keyspace.keyspace_id())) {
+      AddKeyspace(keyspace);
+      status.Update(Tolerate(&*keyspaces.rbegin(),
+                             absl::AbortedError("it was undropped too late for this snapshot")));
     }
   }
-  for (const SavedKeyspace& dropped : before) {  // the others were swapped out, and have id 0
-    gone_.insert(dropped.keyspace_id());
+  std::ranges::sort(keyspaces, {}, &SavedKeyspace::name);
+  return status;
+}
+
+void ClusterReader::AddKeyspace(const kv::v1::Keyspace& keyspace) {
+  SavedKeyspace& saved = *state_->add_keyspaces();
+  saved.set_name(keyspace.name());
+  saved.set_keyspace_id(keyspace.keyspace_id());
+  saved.set_generation(keyspace.generation());
+  saved.set_full(true);
+  *saved.mutable_policy() = PolicyToSave(keyspace);
+  for (uint32_t i = 0; i < keyspace.policy().partitions(); ++i) {
+    saved.add_partitions();
   }
+}
+
+absl::Status ClusterReader::Remove(absl::FunctionRef<bool(const SavedKeyspace&)> is_gone) {
+  kv::v1::RecordPage gone;
+  gone.set_erased(true);
+  absl::Status status;
+  for (const SavedKeyspace& keyspace : state_->keyspaces()) {
+    if (is_gone(keyspace)) {
+      dropped_.insert(keyspace.keyspace_id());
+      status.Update(sink_(keyspace, gone));
+    }
+  }
+  RemoveSaved(state_, is_gone);
+  return status;
+}
+
+absl::Status ClusterReader::Tolerate(SavedKeyspace* keyspace, const absl::Status& status) {
+  const client::Result* const call = link_->ResultOf(status);
+  const bool is_tolerated =
+      ReasonOf(status) == kv::v1::REASON_CHANGES_GONE
+          ? tolerance_ == Tolerance::kOutagesAndLostChanges
+          : tolerance_ != Tolerance::kNone &&
+                (call == nullptr ? absl::IsAborted(status)
+                                 : call->reason != client::Reason::kNotAuthorised);
+  // If the whole cluster is down, every other keyspace would wait in vain.
+  if (!is_tolerated || !Register({}, /*end=*/false, Patience::kBrief).ok()) {
+    return status;
+  }
+  keyspace->set_failure(WithoutControls(WithoutDenial(std::string(status.message()))));
+  if (keyspace->failure().empty()) {
+    keyspace->set_failure(status.ToString());
+  }
+  suspects_.insert(keyspace->keyspace_id());
+  last_failure_ = status;
   return absl::OkStatus();
 }
 
@@ -92,100 +157,133 @@ absl::Status ClusterReader::CheckAllFound() const {
   return absl::OkStatus();
 }
 
-void ClusterReader::RemoveGone() {
-  auto& keyspaces = *state_->mutable_keyspaces();
-  keyspaces.erase(
-      std::remove_if(keyspaces.begin(), keyspaces.end(),
-                     [this](const auto& each) { return gone_.contains(each.keyspace_id()); }),
-      keyspaces.end());
-}
-
 absl::Status ClusterReader::CopyKeys() {
   absl::Status status;
-  while (status.ok() && std::ranges::any_of(state_->keyspaces(), HasKeysLeft)) {
+  while (status.ok() && std::ranges::any_of(state_->keyspaces(), IsBeingCopied)) {
     for (SavedKeyspace& keyspace : *state_->mutable_keyspaces()) {
-      status = status.ok() ? Read(&keyspace, {}) : status;
+      status = status.ok() ? Tolerate(&keyspace, Read(&keyspace, {})) : status;
     }
     const Goal keys{.keys_until = link_->Now() + kCatchUpEvery};
     for (SavedKeyspace& keyspace : *state_->mutable_keyspaces()) {
-      status = status.ok() ? Read(&keyspace, keys) : status;
+      if (!HasSnapshots(keyspace) &&
+          std::ranges::none_of(keyspace.partitions(), &PartitionCursor::era)) {
+        keyspace.set_scanned_from(TimeText(link_->WallNow()));
+      }
+      status = status.ok() ? Tolerate(&keyspace, Read(&keyspace, keys)) : status;
     }
-    status = status.ok() ? Reconcile(/*adds=*/false) : status;
+    status = status.ok() ? Reconcile(Additions::kLater) : status;
   }
   return status;
 }
 
-absl::StatusOr<kv::v1::TakeSnapshotResponse> ClusterReader::TakeSnapshot() {
+absl::StatusOr<kv::v1::TakeSnapshotResponse> ClusterReader::SnapshotOf(
+    const std::vector<SavedKeyspace*>& keyspaces) {
   // No read is running now, so no cursor can pass the snapshot.
   kv::v1::TakeSnapshotRequest request;
   request.set_known_epoch(epoch_);
-  for (const SavedKeyspace& keyspace : state_->keyspaces()) {
-    request.add_names(keyspace.name());
-    request.add_keyspace_ids(keyspace.keyspace_id());
+  for (const SavedKeyspace* const keyspace : keyspaces) {
+    request.add_names(keyspace->name());
+    request.add_keyspace_ids(keyspace->keyspace_id());
   }
-  auto taken =
-      request.names().empty() ? kv::v1::TakeSnapshotResponse() : link_->Call(std::move(request));
+  auto taken = keyspaces.empty() ? kv::v1::TakeSnapshotResponse()
+                                 : link_->Call(std::move(request), /*dry_run=*/false, patience());
   if (taken.ok() && !taken->failure().empty()) {
     return absl::AbortedError(taken->failure());
   }
-  // Names have whole milliseconds, and must not be earlier than the snapshot.
-  state_->set_time(TimeText(link_->WallNow() + absl::Milliseconds(1)));
   return taken;
 }
 
+absl::StatusOr<kv::v1::TakeSnapshotResponse> ClusterReader::TakeSnapshot() {
+  // The suspects are tried alone, which tells the keyspaces that prevent a common snapshot.
+  for (bool is_retry = false;; is_retry = true) {
+    for (SavedKeyspace* const keyspace : KeyspacesToPause(state_)) {
+      if (suspects_.contains(keyspace->keyspace_id())) {
+        if (absl::Status status = Tolerate(keyspace, SnapshotOf({keyspace}).status());
+            !status.ok()) {
+          return status;
+        }
+      }
+    }
+    const std::vector<SavedKeyspace*> keyspaces = KeyspacesToPause(state_);
+    auto taken = SnapshotOf(keyspaces);
+    if (taken.ok() || is_retry || tolerance_ == Tolerance::kNone) {
+      return taken;
+    }
+    for (const SavedKeyspace* const keyspace : keyspaces) {
+      suspects_.insert(keyspace->keyspace_id());
+    }
+  }
+}
+
 absl::Status ClusterReader::ReadSnapshot() {
-  // A keyspace that was created meanwhile belongs to the moment too, so it is copied and the
-  // snapshot is taken again. The rounds are limited, since creations may never stop.
+  // A keyspace that was created or undropped meanwhile belongs to the moment too, so it is copied
+  // and the snapshot is taken again. The rounds are limited, since creations may never stop.
   for (int round = 1;; ++round) {
     absl::Status status = CopyKeys();
     const auto taken = status.ok() ? TakeSnapshot() : status;
-    status = taken.ok() ? Reconcile(/*adds=*/state_->names().empty() && round < kRoundsMax)
-                        : taken.status();
-    if (!status.ok() || std::ranges::none_of(state_->keyspaces(), HasKeysLeft)) {
+    // A clone cannot take back the records of a keyspace that was dropped.
+    const Additions additions = tolerance_ == Tolerance::kNone ? Additions::kLater
+                                : round < kRoundsMax           ? Additions::kNow
+                                                               : Additions::kTooLate;
+    status = taken.ok() ? Reconcile(additions) : taken.status();
+    // Names have whole milliseconds, and must not be earlier than the snapshot.
+    state_->set_time(TimeText(link_->WallNow() + absl::Milliseconds(1)));
+    if (!status.ok() || std::ranges::none_of(state_->keyspaces(), IsBeingCopied)) {
       return status.ok() ? ReadUpTo(*taken) : status;
     }
   }
 }
 
 absl::Status ClusterReader::ReadUpTo(const kv::v1::TakeSnapshotResponse& snapshot) {
-  for (SavedKeyspace& keyspace : *state_->mutable_keyspaces()) {
-    const auto part = std::ranges::find(snapshot.keyspaces(), keyspace.keyspace_id(),
+  absl::Status status;
+  for (SavedKeyspace* const keyspace : KeyspacesToPause(state_)) {
+    const auto part = std::ranges::find(snapshot.keyspaces(), keyspace->keyspace_id(),
                                         &kv::v1::KeyspaceSnapshot::keyspace_id);
-    if (part == snapshot.keyspaces().end()) {
-      if (HasSnapshots(keyspace)) {
-        gone_.insert(keyspace.keyspace_id());
-      }
-      continue;
-    }
-    if (absl::Status status = Read(&keyspace, {.snapshot = &*part}); !status.ok()) {
-      return status;
-    }
-    for (int i = 0; i < keyspace.partitions_size(); ++i) {
-      const PartitionCursor& reached = part->partitions(i);
-      keyspace.mutable_partitions(i)->set_time_us(reached.time_us());
-      state_->set_era(std::max(state_->era(), reached.era()));
-      if (keyspace.partitions(i).era() != reached.era()) {
-        return MakeError(kv::v1::REASON_CHANGES_GONE, kv::v1::OUTCOME_NOT_DONE,
-                         fmt::format("partition {} of {} has been recovered", i, keyspace.name()));
-      }
+    const bool has_part = part != snapshot.keyspaces().end() &&
+                          part->partitions_size() == keyspace->partitions_size();
+    if (status.ok()) {
+      status = Tolerate(
+          keyspace, has_part ? ReadUpTo(keyspace, *part)
+                             : absl::AbortedError(
+                                   "a node with an old cluster state took the snapshot without " +
+                                   keyspace->name()));
     }
   }
-  RemoveGone();
+  status.Update(Remove([this](const auto& each) { return erased_.contains(each.keyspace_id()); }));
+  const bool has_none =
+      !state_->keyspaces().empty() && std::ranges::none_of(state_->keyspaces(), IsRestorable);
+  return status.ok() && has_none ? last_failure_ : status;
+}
+
+absl::Status ClusterReader::ReadUpTo(SavedKeyspace* keyspace,
+                                     const kv::v1::KeyspaceSnapshot& snapshot) {
+  if (absl::Status status = Read(keyspace, {.snapshot = &snapshot}); !status.ok()) {
+    return status;
+  }
+  for (int i = 0; i < keyspace->partitions_size(); ++i) {
+    const PartitionCursor& reached = snapshot.partitions(i);
+    keyspace->mutable_partitions(i)->set_time_us(reached.time_us());
+    state_->set_era(std::max(state_->era(), reached.era()));
+    if (keyspace->partitions(i).era() != reached.era()) {
+      return MakeError(kv::v1::REASON_CHANGES_GONE, kv::v1::OUTCOME_NOT_DONE,
+                       fmt::format("partition {} of {} has been recovered", i, keyspace->name()));
+    }
+  }
   return absl::OkStatus();
 }
 
 absl::Status ClusterReader::Read(SavedKeyspace* keyspace, const Goal& goal) {
   std::deque<int> waiting;
-  for (int i = 0; i < keyspace->partitions_size(); ++i) {
+  for (int i = 0; i < keyspace->partitions_size() && IsRestorable(*keyspace); ++i) {
     const PartitionCursor& cursor = keyspace->partitions(i);
     if (goal.keys_until ? !cursor.keys_done() : cursor.era() != 0 && HasSnapshots(*keyspace)) {
       waiting.push_back(i);
     }
   }
-  CallGroup reads(link_);
+  CallGroup reads(link_, patience());
   absl::Status status;
   while (status.ok() && (!waiting.empty() || reads.running() > 0)) {
-    if (gone_.contains(keyspace->keyspace_id()) ||
+    if (erased_.contains(keyspace->keyspace_id()) ||
         link_->Now() >= goal.keys_until.value_or(MonotonicTime::max())) {
       return reads.FinishUntil(0);
     }
@@ -214,7 +312,7 @@ absl::Status ClusterReader::Read(SavedKeyspace* keyspace, const Goal& goal) {
 
 absl::Status ClusterReader::Take(SavedKeyspace* keyspace, int partition, kv::v1::RecordPage page) {
   if (page.erased()) {
-    gone_.insert(keyspace->keyspace_id());
+    erased_.insert(keyspace->keyspace_id());
     return absl::OkStatus();
   }
   uint64_t bytes = 0;

@@ -15,26 +15,33 @@ namespace quorate::kvctl {
 // has got is all in `state`, so a later reader can continue from a copy of that.
 class ClusterReader {
  public:
-  // Gets each page's records, when the keyspace's cursors cover them and nothing later.
+  // Gets each page's records, when the keyspace's cursors cover them and nothing later. A page
+  // that is `erased` says that the keyspace has left the state, and its records are void.
   using Sink = std::function<absl::Status(const SavedKeyspace& keyspace, kv::v1::RecordPage page)>;
 
-  // The pointers must outlive it. It reads the keyspaces that `state->names()` selects.
+  // Which errors only mark their keyspace with a failure, so that the others are still read.
+  enum class Tolerance : uint8_t { kNone, kOutages, kOutagesAndLostChanges };
+
+  // The pointers must outlive it. It reads the keyspaces that `state` selects.
   ClusterReader(ClusterLink* link, Manifest* state, uint64_t job_id, Sink sink)
       : link_(link), state_(state), job_id_(job_id), sink_(std::move(sink)) {}
 
   // Registers the job, adds new keyspaces to the state, and removes dropped ones.
-  absl::Status Begin() {
-    gone_.clear();
-    return Reconcile(/*adds=*/true);
-  }
+  absl::Status Begin(Tolerance tolerance = Tolerance::kNone);
   // Reads the keys that are left, takes a snapshot, and reads the changes up to it. Keyspaces that
-  // are dropped meanwhile leave the state. After CHANGES_GONE the state is of no more use.
+  // are dropped meanwhile leave the state. After CHANGES_GONE the state is of no more use. It
+  // fails if all keyspaces do.
   absl::Status ReadSnapshot();
   // Returns KEYSPACE_NOT_FOUND unless the state has every keyspace that it names.
   [[nodiscard]] absl::Status CheckAllFound() const;
+  // Returns the error of the keyspace that was marked last.
+  [[nodiscard]] const absl::Status& last_failure() const { return last_failure_; }
   // Renews or ends the job, and tells the cluster which keyspaces are backed up.
   absl::StatusOr<kv::v1::RegisterBackupResponse> Register(
-      const std::vector<uint64_t>& backed_up = {}, bool end = false);
+      const std::vector<uint64_t>& backed_up = {}, bool end = false,
+      Patience patience = Patience::kFull);
+  // Ends the job if the cluster answers soon. Otherwise it lapses by itself.
+  void Abandon() { Register({}, /*end=*/true, Patience::kBrief).IgnoreError(); }
 
  private:
   // Far below the hour for which replicas keep changes.
@@ -48,21 +55,37 @@ class ClusterReader {
     const kv::v1::KeyspaceSnapshot* snapshot = nullptr;
   };
 
-  absl::Status Reconcile(bool adds);
+  // What becomes of keyspaces that are not in the state yet.
+  enum class Additions : uint8_t { kNow, kLater, kTooLate };
+
+  absl::Status Reconcile(Additions additions);
+  void AddKeyspace(const kv::v1::Keyspace& keyspace);
+  absl::Status Remove(absl::FunctionRef<bool(const SavedKeyspace&)> is_gone);
+  // Marks the keyspace and returns OK if the error is tolerated.
+  absl::Status Tolerate(SavedKeyspace* keyspace, const absl::Status& status);
   absl::Status CopyKeys();
+  absl::StatusOr<kv::v1::TakeSnapshotResponse> SnapshotOf(
+      const std::vector<SavedKeyspace*>& keyspaces);
   absl::StatusOr<kv::v1::TakeSnapshotResponse> TakeSnapshot();
   absl::Status ReadUpTo(const kv::v1::TakeSnapshotResponse& snapshot);
+  absl::Status ReadUpTo(SavedKeyspace* keyspace, const kv::v1::KeyspaceSnapshot& snapshot);
   absl::Status Read(SavedKeyspace* keyspace, const Goal& goal);
   absl::Status Take(SavedKeyspace* keyspace, int partition, kv::v1::RecordPage page);
-  void RemoveGone();
+  // Once one keyspace has used up the timeout, the others do not.
+  [[nodiscard]] Patience patience() const {
+    return suspects_.empty() ? Patience::kFull : Patience::kBrief;
+  }
 
   uint64_t epoch_ = 0;  // of the cluster state from which the keyspaces are known
   ClusterLink* const link_;
   Manifest* const state_;
   const uint64_t job_id_;
   const Sink sink_;
-  // Dropped or erased since Begin. The sink may hold their old records, so they do not come back.
-  std::set<uint64_t> gone_;
+  Tolerance tolerance_ = Tolerance::kNone;
+  std::set<uint64_t> erased_;
+  std::set<uint64_t> dropped_;   // since Begin; they may come back
+  std::set<uint64_t> suspects_;  // they may have failed this snapshot or the one before
+  absl::Status last_failure_;
   uint64_t records_ = 0;
   uint64_t bytes_ = 0;
 };

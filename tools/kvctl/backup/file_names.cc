@@ -13,7 +13,6 @@ namespace quorate::kvctl {
 namespace {
 
 constexpr char kNameTime[] = "%Y%m%dT%H%M%E3SZ";
-constexpr std::string_view kManifestPrefix = "manifest-";
 constexpr size_t kNameTimeLength = 20;
 constexpr size_t kNameHashLength = 16;
 
@@ -60,14 +59,20 @@ bool IsManifestName(std::string_view name) {
 }
 
 std::string RecordsName(std::string_view keyspace, std::string_view sha256) {
-  return fmt::format("records-{}-{}.jsonl.zst", keyspace, sha256.substr(0, kNameHashLength));
+  return fmt::format("{}{}-{}.jsonl.zst", kRecordsPrefix, keyspace,
+                     sha256.substr(0, kNameHashLength));
 }
 
 bool IsRecordsName(std::string_view name) {
-  return name.starts_with("records-") && std::ranges::all_of(name, [](char c) {
+  return name.starts_with(kRecordsPrefix) && std::ranges::all_of(name, [](char c) {
            return absl::ascii_isalnum(static_cast<unsigned char>(c)) || c == '-' || c == '_' ||
                   c == '.';
          });
+}
+
+std::string_view KeyspaceInName(std::string_view records_name) {
+  records_name.remove_prefix(std::min(records_name.size(), kRecordsPrefix.size()));
+  return records_name.substr(0, records_name.rfind('-'));
 }
 
 absl::Time TimeInName(std::string_view name) {

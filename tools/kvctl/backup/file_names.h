@@ -11,6 +11,9 @@
 namespace quorate::kvctl {
 
 inline constexpr char kProgressName[] = "progress.json";
+inline constexpr std::string_view kManifestPrefix = "manifest-";
+inline constexpr std::string_view kRecordsPrefix = "records-";
+inline constexpr std::string_view kEncryptedSuffix = ".age";
 
 [[nodiscard]] inline std::string PathIn(const std::string& backup, const std::string& name) {
   return backup + "/" + name;
@@ -31,6 +34,7 @@ inline constexpr char kProgressName[] = "progress.json";
 [[nodiscard]] bool IsManifestName(std::string_view name);
 [[nodiscard]] std::string RecordsName(std::string_view keyspace, std::string_view sha256);
 [[nodiscard]] bool IsRecordsName(std::string_view name);
+[[nodiscard]] std::string_view KeyspaceInName(std::string_view records_name);
 // Takes the name of a backup or a manifest.
 [[nodiscard]] absl::Time TimeInName(std::string_view name);
 

@@ -23,7 +23,21 @@ namespace fs = std::filesystem;
 absl::Status FileFailed(std::string_view verb, const fs::path& path, int error) {
   const std::string message = fmt::format("cannot {} {}: {}", verb, Printable(path.string()),
                                           std::generic_category().message(error));
-  return error == ENOENT ? absl::NotFoundError(message) : absl::UnavailableError(message);
+  return error == ENOENT   ? absl::NotFoundError(message)
+         : error == EACCES ? absl::PermissionDeniedError(message)
+         : error == EFBIG  ? absl::DataLossError(message)
+                           : absl::UnavailableError(message);
+}
+
+// A directory that does not exist has no entries.
+absl::Status ForEachEntry(const fs::path& directory, const auto& visit) {
+  std::error_code error;
+  for (fs::directory_iterator entry(directory, error); !error && entry != end(entry);
+       entry.increment(error)) {
+    visit(*entry, entry->path().filename());
+  }
+  return error && error.value() != ENOENT ? FileFailed("list", directory, error.value())
+                                          : absl::OkStatus();
 }
 
 // Makes the directory's entries survive a power loss.
@@ -79,39 +93,44 @@ class DirectoryStore final : public FileStore {
     return bytes;
   }
 
-  absl::StatusOr<FileSizes> List(const std::string& folder) override {
-    FileSizes files;
-    const fs::path directory = root_ / folder;
-    std::error_code error;
-    for (fs::directory_iterator entry(directory, error); !error && entry != end(entry);
-         entry.increment(error)) {
-      const std::string name = entry->path().filename();
-      std::error_code gone;
-      if (!folder.empty() && entry->is_regular_file(gone)) {
-        files[fmt::format("{}/{}", folder, name)] = entry->file_size(gone);
-      } else if (folder.empty() && IsBackupName(name)) {
-        auto inner = List(name);
-        if (!inner.ok()) {
-          return inner;
-        }
-        files.merge(*inner);
-      }
+  absl::StatusOr<std::set<std::string>> ListFolders() override {
+    std::set<std::string> folders;
+    const absl::Status status =
+        ForEachEntry(root_, [&](const auto& entry, const std::string& name) {
+          if (std::error_code gone; IsBackupName(name) && !entry.is_regular_file(gone)) {
+            folders.insert(name);
+          }
+        });
+    if (!status.ok()) {
+      return absl::UnavailableError(status.message());
     }
-    if (error && error.value() != ENOENT) {
-      return FileFailed("list", directory, error.value());
+    return folders;
+  }
+
+  absl::StatusOr<FileSizes> List(const std::string& folder, const NameFilter& filter) override {
+    FileSizes files;
+    const absl::Status status =
+        ForEachEntry(root_ / folder, [&](const auto& entry, const std::string& name) {
+          if (std::error_code gone; filter.Matches(name) && entry.is_regular_file(gone)) {
+            files[name] = entry.file_size(gone);
+          }
+        });
+    if (!status.ok()) {
+      return status;
     }
     return files;
   }
 
-  absl::Status Delete(const std::string& path) override {
-    const fs::path file = root_ / path;
-    if (unlink(file.c_str()) != 0 && errno != ENOENT) {
-      return FileFailed("delete", file, errno);
+  absl::Status Delete(const std::string& folder, const std::vector<std::string>& names) override {
+    const fs::path directory = root_ / folder;
+    for (const std::string& name : names) {
+      if (const fs::path file = directory / name; unlink(file.c_str()) != 0 && errno != ENOENT) {
+        return FileFailed("delete", file, errno);
+      }
     }
-    // The folder goes with its last file. Until then, the order of deletions must be durable.
-    return rmdir(file.parent_path().c_str()) == 0 || errno == ENOENT
-               ? absl::OkStatus()
-               : SyncDirectory(file.parent_path());
+    // The folder goes with its last file.
+    return rmdir(directory.c_str()) == 0 || errno == ENOENT ? absl::OkStatus()
+                                                            : SyncDirectory(directory);
   }
 
   [[nodiscard]] std::string Locate(const std::string& path) const override {

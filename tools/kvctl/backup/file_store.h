@@ -4,14 +4,26 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
+#include <vector>
 
 #include "absl/status/statusor.h"
 
 namespace quorate::kvctl {
 
-// A file's path is FOLDER/NAME.
+// The files of one folder, by name. A file's path is FOLDER/NAME.
 using FileSizes = std::map<std::string, uint64_t>;
+
+// Selects the names that begin with `prefix` and sort after `after`.
+struct NameFilter {
+  std::string prefix{};
+  std::string after{};
+
+  [[nodiscard]] bool Matches(const std::string& name) const {
+    return name.starts_with(prefix) && name > after;
+  }
+};
 
 // Where backups are kept: a directory or an S3 bucket. Every call blocks, and its errors name the
 // file. UNAVAILABLE means that a later try may succeed. Not thread-safe.
@@ -26,10 +38,11 @@ class FileStore {
   virtual absl::Status Put(const std::string& path, const std::string& bytes) = 0;
   // Fails with NOT_FOUND if there is no such file.
   virtual absl::StatusOr<std::string> Get(const std::string& path) = 0;
-  // Lists the files of one folder, or with an empty name those of all folders.
-  virtual absl::StatusOr<FileSizes> List(const std::string& folder) = 0;
-  // Succeeds if there is no such file.
-  virtual absl::Status Delete(const std::string& path) = 0;
+  // Returns the folders that are named like backups. Some may be empty.
+  virtual absl::StatusOr<std::set<std::string>> ListFolders() = 0;
+  virtual absl::StatusOr<FileSizes> List(const std::string& folder, const NameFilter& filter) = 0;
+  // Deletes the files durably, and roughly in order. They need not exist.
+  virtual absl::Status Delete(const std::string& folder, const std::vector<std::string>& names) = 0;
   // Returns the path as users would type it.
   [[nodiscard]] virtual std::string Locate(const std::string& path) const = 0;
 };

@@ -113,7 +113,8 @@ Json ObjectOfLine(std::string_view line) {
     }
     const auto name = TakeJsonName(&text);
     auto value = name.ok() ? TakeJsonValue(&text) : name.status();
-    if (!value.ok() || object.size() == kRecordFieldsMax) {
+    if (!value.ok() || object.size() == kRecordFieldsMax ||
+        (!value->is_string && !IsJsonWithin(value->text))) {
       return nullptr;
     }
     object[*name] = value->is_string

@@ -63,7 +63,10 @@ TEST(RecordFileTest, RefusesWhatItDidNotWrite) {
            "[]", "{", R"({"kind":"delete","key":"k"}})", R"({"kind":"move","key":"k"})",
            R"({"kind":"delete"})", put + "}", put + R"(,"version":"0g"})",
            put + R"(,"version":"00","ttl_ms":-1})", put + R"(,"version":"00","siblings":[1]})",
-           put + R"(,"version":"00","new":1})", std::string(size_t{41} << 20, ' ')}) {
+           put + R"(,"version":"00","new":1})",
+           put + R"(,"siblings":)" + std::string(500'000, '[') + std::string(500'000, ']') +
+               R"(,"version":"00"})",
+           std::string(size_t{41} << 20, ' ')}) {
     EXPECT_TRUE(absl::IsDataLoss(RecordsIn(Compressed(line + "\n")).status()))
         << line.substr(0, 80);
   }

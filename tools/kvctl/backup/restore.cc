@@ -11,6 +11,7 @@
 #include "tools/kvctl/backup/cluster_reader.h"
 #include "tools/kvctl/backup/file_names.h"
 #include "tools/kvctl/backup/record_loader.h"
+#include "tools/kvctl/cli/moment.h"
 #include "tools/kvctl/output/text_format.h"
 
 namespace quorate::kvctl {
@@ -39,61 +40,88 @@ bool AllCheckDisks(const kv::v1::GetClusterStateResponse& cluster) {
   });
 }
 
-// Names the records, and the command that chose them.
-std::string SourceOf(const std::string& backup, const std::string& manifest,
-                     const RestoreOptions& options) {
+// A keyspace's `restored_from` is BACKUP/MANIFEST, and then this, which stands for the command.
+std::string SourceSuffixOf(const RestoreOptions& options) {
   const std::string command =
-      fmt::format("{}/{}/{}", options.keyspace, options.as, options.at_text);
-  return fmt::format("{}/{} {}", backup, manifest, Sha256Of(command).substr(0, 16));
+      fmt::format("{}/{}/{}{}{}", options.keyspace, options.as, options.at_text, options.cluster,
+                  options.one_moment ? "/" : "");
+  return " " + Sha256Of(command).substr(0, 16);
 }
 
-// Returns the time of the snapshot that the same command has left unfinished. It might choose
-// another one by now.
-std::optional<absl::Time> UnfinishedSnapshot(const kv::v1::GetClusterStateResponse& cluster,
-                                             const std::vector<Backup>& backups,
-                                             const RestoreOptions& options) {
-  std::set<std::string> sources;
+// The same command might choose other snapshots by now. So this limits it to the newest one that it
+// has begun with, if that is in this store.
+absl::Status ContinueUnfinished(ClusterLink* link, FileStore* store,
+                                const kv::v1::GetClusterStateResponse& cluster,
+                                const std::string& suffix, Wanted* wanted) {
+  std::pair<std::string, std::string> newest;  // manifest and backup
   for (const kv::v1::Keyspace& keyspace : cluster.keyspaces()) {
-    sources.insert(IsRestoring(keyspace) ? keyspace.restored_from() : "");
-  }
-  for (const Backup& backup : backups) {
-    for (const std::string& manifest : backup.manifests) {
-      if (sources.contains(SourceOf(backup.name, manifest, options))) {
-        return TimeInName(manifest);
-      }
+    const std::string& source = keyspace.restored_from();
+    if (IsRestoring(keyspace) && source.ends_with(suffix)) {
+      const std::string path = source.substr(0, source.size() - suffix.size());
+      newest = std::max(newest, {path.substr(path.find('/') + 1), path.substr(0, path.find('/'))});
     }
   }
-  return std::nullopt;
+  if (!IsManifestName(newest.first) || !IsBackupName(newest.second)) {
+    return absl::OkStatus();
+  }
+  const auto listed = store->List(newest.second, {.prefix = newest.first});
+  if (listed.ok() && !listed->empty()) {
+    wanted->at = TimeInName(newest.first);
+    wanted->at_names_snapshot = true;
+    link->options().notify("resumed", "continuing the restore of " + TimeText(wanted->at));
+  }
+  return listed.status();
 }
 
-// Returns the snapshot with the wanted keyspaces only, and with all their files.
-absl::StatusOr<Snapshot> ChooseSnapshot(ClusterLink* link, FileStore* store,
-                                        const kv::v1::GetClusterStateResponse& cluster,
-                                        const RestoreOptions& options) {
-  const auto backups = ListBackups(*store);
-  if (!backups.ok()) {
-    return backups.status();
+// Decrypts the smallest file, so that a wrong key begins no restore.
+absl::Status CheckIdentity(FileStore* store, const Snapshot& snapshot,
+                           const std::string& identity) {
+  const SavedFile* smallest = nullptr;
+  for (const SavedKeyspace& keyspace : snapshot.manifest.keyspaces()) {
+    for (const SavedFile& file : keyspace.files()) {
+      smallest = smallest == nullptr || file.bytes() < smallest->bytes() ? &file : smallest;
+    }
   }
-  const std::optional<absl::Time> unfinished = UnfinishedSnapshot(cluster, *backups, options);
-  if (unfinished) {
-    link->options().notify("resumed", "continuing the restore of " + TimeText(*unfinished));
+  return smallest == nullptr || snapshot.manifest.recipients().empty()
+             ? absl::OkStatus()
+             : ReadSavedFile(*store, snapshot.backup, *smallest, identity,
+                             [](const auto& /*record*/) { return absl::OkStatus(); });
+}
+
+absl::Status WithAdviceOnDamage(const absl::Status& status) {
+  return absl::IsDataLoss(status)
+             ? absl::DataLossError(
+                   std::string(status.message()) +
+                   ". `kvctl backup verify` shows which backups are sound, and --at chooses one")
+             : status;
+}
+
+// Returns the snapshots with all their files.
+absl::StatusOr<Choice> ChooseFiles(ClusterLink* link, FileStore* store,
+                                   const kv::v1::GetClusterStateResponse& cluster,
+                                   const RestoreOptions& options) {
+  Wanted wanted = WantedBy(options);
+  absl::Status status = ContinueUnfinished(link, store, cluster, SourceSuffixOf(options), &wanted);
+  auto choice =
+      status.ok() ? ChooseSnapshots(*store, wanted, cluster.cluster_id(), link->WallNow()) : status;
+  if (!choice.ok()) {
+    return choice;
   }
-  auto snapshot = FindSnapshot(*store, *backups, unfinished.value_or(options.at), options.keyspace);
-  if (!snapshot.ok()) {
-    return snapshot;
+  size_t count = choice->missing.size();
+  for (const Snapshot& snapshot : choice->snapshots) {
+    count += snapshot.manifest.keyspaces().size();
   }
-  if (!options.keyspace.empty()) {
-    SavedKeyspace only = *FindSaved(snapshot->manifest, options.keyspace);
-    snapshot->manifest.clear_keyspaces();
-    *snapshot->manifest.add_keyspaces() = std::move(only);
+  if (!options.as.empty() && count != 1) {
+    return absl::InvalidArgumentError(fmt::format(
+        "--as renames one keyspace, and the backups have {}: name one after the URL", count));
   }
-  if (!options.as.empty() && snapshot->manifest.keyspaces_size() != 1) {
-    return absl::InvalidArgumentError(
-        fmt::format("--as renames one keyspace, and the snapshot has {}: name one after the URL",
-                    snapshot->manifest.keyspaces_size()));
+  for (Snapshot& snapshot : choice->snapshots) {
+    status = status.ok() ? AddEarlierFiles(*store, &snapshot) : status;
+    if (status.ok() && !(options.dry_run && options.identity.empty())) {
+      status = CheckIdentity(store, snapshot, options.identity);
+    }
   }
-  const absl::Status whole = AddEarlierFiles(*store, *backups, &*snapshot);
-  return whole.ok() ? std::move(snapshot) : whole;
+  return status.ok() ? std::move(choice) : WithAdviceOnDamage(status);
 }
 
 absl::StatusOr<BeginRestoreRequest> RequestFor(const Snapshot& snapshot, const SavedKeyspace& saved,
@@ -102,12 +130,15 @@ absl::StatusOr<BeginRestoreRequest> RequestFor(const Snapshot& snapshot, const S
   BeginRestoreRequest request;
   request.set_name(options.as.empty() ? saved.name() : options.as);
   *request.mutable_policy() = Reshaped(saved.policy(), options.shape);
-  request.set_source(SourceOf(snapshot.backup, snapshot.name, options));
+  request.set_source(PathIn(snapshot.backup, snapshot.name) + SourceSuffixOf(options));
   request.set_bytes(saved.copied_bytes());
-  if (const auto files = snapshot.full_copy_bytes.find(saved.name());
-      files != snapshot.full_copy_bytes.end() && !options.shape.skips_disk_check &&
-      AllCheckDisks(cluster)) {
-    request.set_disk_bytes(std::min(files->second, saved.copied_bytes()));
+  if (!options.shape.skips_disk_check && AllCheckDisks(cluster)) {
+    uint64_t file_bytes = 0;
+    for (int i = 0;
+         i < std::min(saved.files_size(), snapshot.full_copy_files.at(saved.keyspace_id())); ++i) {
+      file_bytes += saved.files(i).bytes();
+    }
+    request.set_disk_bytes(std::min(file_bytes, saved.copied_bytes()));
   }
   const bool is_foreign = cluster.cluster_id() != snapshot.manifest.cluster_id();
   request.set_source_era(std::max(options.era_above, is_foreign ? snapshot.manifest.era() : 0));
@@ -121,6 +152,14 @@ absl::StatusOr<BeginRestoreRequest> RequestFor(const Snapshot& snapshot, const S
   return request;
 }
 
+// One keyspace to restore.
+struct RestorePart {
+  std::string backup;
+  SavedKeyspace* saved;
+  std::string identity;
+  BeginRestoreRequest request;
+};
+
 // Counts the files of a restore for its progress.
 struct RestoreProgress {
   uint64_t records = 0;
@@ -128,10 +167,10 @@ struct RestoreProgress {
   uint64_t total = 0;
 };
 
-absl::Status LoadFiles(ClusterLink* link, FileStore* store, const std::string& backup,
-                       const SavedKeyspace& saved, RecordLoader* loader,
-                       RestoreProgress* progress) {
+absl::Status LoadFiles(ClusterLink* link, FileStore* store, const RestorePart& part,
+                       RecordLoader* loader, RestoreProgress* progress) {
   constexpr uint64_t kRecordsBetweenReports = 64;
+  const SavedKeyspace& saved = *part.saved;
   absl::Status status = loader->Begin();
   for (auto file = saved.files().begin(); file != saved.files().end() && status.ok(); ++file) {
     uint64_t read = 0;
@@ -143,7 +182,9 @@ absl::Status LoadFiles(ClusterLink* link, FileStore* store, const std::string& b
       }
       return loader->Add(saved, std::move(record));
     };
-    status = loader->Skip(file->records()) ? status : ReadSavedFile(*store, backup, *file, add);
+    status = loader->Skip(file->records())
+                 ? status
+                 : ReadSavedFile(*store, part.backup, *file, part.identity, add);
     progress->records += file->records();
     progress->bytes += file->bytes();
     link->options().on_progress(progress->records, progress->bytes, progress->total);
@@ -169,35 +210,40 @@ void PurgeNew(ClusterLink* link, const kv::v1::GetClusterStateResponse& before,
 }
 
 absl::Status LoadAndShow(ClusterLink* link, FileStore* store,
-                         const kv::v1::GetClusterStateResponse& before, const Snapshot& snapshot,
-                         const std::vector<BeginRestoreRequest>& requests) {
+                         const kv::v1::GetClusterStateResponse& before,
+                         const std::vector<RestorePart>& parts) {
   kv::v1::FinishRestoreRequest finish;
   RestoreProgress progress;
-  for (const BeginRestoreRequest& request : requests) {
-    const auto begun = link->Call(request);
+  for (const RestorePart& part : parts) {
+    const auto begun = link->Call(part.request);
     if (absl::IsInvalidArgument(begun.status())) {  // each fits the disks, but not all do
       PurgeNew(link, before, finish);
     }
     if (!begun.ok()) {
       return begun.status();
     }
-    for (const SavedFile& file : snapshot.manifest.keyspaces(finish.names_size()).files()) {
+    for (const SavedFile& file : part.saved->files()) {
       progress.total += file.bytes();
     }
-    finish.add_names(request.name());
+    finish.add_names(part.request.name());
     finish.add_keyspace_ids(begun->keyspace_id());
   }
   std::deque<RecordLoader> loaders;
   absl::Status status;
   for (int i = 0; i < finish.names_size() && status.ok(); ++i) {
+    const RestorePart& part = parts[loaders.size()];
     const RecordLoader::Target target{.name = finish.names(i),
                                       .keyspace_id = finish.keyspace_ids(i),
-                                      .partitions = requests[loaders.size()].policy().partitions()};
-    status = LoadFiles(link, store, snapshot.backup, snapshot.manifest.keyspaces(i),
-                       &loaders.emplace_back(link, target, /*paced=*/true), &progress);
+                                      .partitions = part.request.policy().partitions()};
+    status = LoadFiles(link, store, part, &loaders.emplace_back(link, target, /*paced=*/true),
+                       &progress);
   }
   for (RecordLoader& loader : loaders) {  // only now, since their keys then begin to expire
     status = status.ok() ? loader.Finish() : status;
+  }
+  if (absl::IsDataLoss(status) && link->ResultOf(status) == nullptr) {
+    PurgeNew(link, before, finish);  // another snapshot needs their names
+    return WithAdviceOnDamage(status);
   }
   if (!status.ok()) {
     link->options().notify(
@@ -237,37 +283,75 @@ void AddMissingOfUser(const kv::v1::User& saved, kv::v1::User now,
 
 }  // namespace
 
-absl::StatusOr<Snapshot> Restore(ClusterLink* link, FileStore* store,
-                                 const RestoreOptions& options) {
+Wanted WantedBy(const RestoreOptions& options) {
+  return {.keyspace = options.keyspace,
+          .at = options.at,
+          .at_names_snapshot = options.at_text == TimeText(options.at),
+          .backup = IsBackupName(options.at_text) ? options.at_text : "",
+          .cluster = options.cluster,
+          .one_moment = options.one_moment};
+}
+
+void AnnounceChoice(const ClusterLink& link, const Choice& choice,
+                    const std::string& target_cluster) {
+  for (const Snapshot& snapshot : choice.snapshots) {
+    std::vector<std::string> names;
+    for (const SavedKeyspace& keyspace : snapshot.manifest.keyspaces()) {
+      names.push_back(keyspace.name());
+      if (!HasSnapshots(keyspace) && !snapshot.manifest.previous().empty()) {
+        link.options().notify(
+            "warning",
+            fmt::format("the quorum keyspace {} is only as new as its full backup of {}",
+                        keyspace.name(), LocalTimeText(TimeOfCopy(snapshot.manifest, keyspace))));
+      }
+    }
+    const std::string& id = snapshot.manifest.cluster_id();
+    link.options().notify(
+        "source", fmt::format("taking {} from backup {} of {} cluster ({}), snapshot of {}",
+                              names.empty() ? "the users" : FirstOf(names, 5, names.size()),
+                              snapshot.backup, id == target_cluster ? "this" : "another",
+                              ShortClusterId(id), LocalTimeText(TimeInName(snapshot.name))));
+  }
+  if (choice.has_other_clusters) {
+    link.options().notify(
+        "warning", "the URL also has backups of another cluster; --cluster chooses between them");
+  }
+  for (const std::string& warning : choice.warnings) {
+    link.options().notify("warning", warning);
+  }
+}
+
+absl::StatusOr<Choice> Restore(ClusterLink* link, FileStore* store, const RestoreOptions& options) {
   kv::v1::GetClusterStateRequest whole_state;
   whole_state.set_with_hidden(true);
   const auto cluster = link->Call(std::move(whole_state));
-  auto snapshot = cluster.ok() ? ChooseSnapshot(link, store, *cluster, options) : cluster.status();
-  if (!snapshot.ok()) {
-    return snapshot;
+  auto choice = cluster.ok() ? ChooseFiles(link, store, *cluster, options) : cluster.status();
+  if (!choice.ok()) {
+    return choice;
   }
   // Dry runs first, so that a refusal of one keyspace leaves none of the others behind.
-  std::vector<BeginRestoreRequest> requests;
-  for (const SavedKeyspace& saved : snapshot->manifest.keyspaces()) {
-    auto request = RequestFor(*snapshot, saved, *cluster, options);
-    const auto tried = request.ok() ? link->Call(*request, /*dry_run=*/true) : request.status();
-    if (!tried.ok()) {
-      return tried.status();
-    }
-    requests.push_back(*std::move(request));
-  }
-  if (!options.dry_run) {
-    if (absl::Status status = LoadAndShow(link, store, *cluster, *snapshot, requests);
-        !status.ok()) {
-      return status;
+  std::vector<RestorePart> parts;
+  for (Snapshot& snapshot : choice->snapshots) {
+    for (SavedKeyspace& saved : *snapshot.manifest.mutable_keyspaces()) {
+      auto request = RequestFor(snapshot, saved, *cluster, options);
+      const auto tried = request.ok() ? link->Call(*request, /*dry_run=*/true) : request.status();
+      if (!tried.ok()) {
+        return tried.status();
+      }
+      parts.push_back({snapshot.backup, &saved, options.identity, *std::move(request)});
     }
   }
-  for (size_t i = 0; i < requests.size(); ++i) {
-    SavedKeyspace& restored = *snapshot->manifest.mutable_keyspaces(static_cast<int>(i));
-    restored.set_name(requests[i].name());
-    *restored.mutable_policy() = requests[i].policy();
+  AnnounceChoice(*link, *choice, cluster->cluster_id());
+  if (absl::Status status =
+          options.dry_run ? absl::OkStatus() : LoadAndShow(link, store, *cluster, parts);
+      !status.ok()) {
+    return status;
   }
-  return snapshot;
+  for (const RestorePart& part : parts) {
+    part.saved->set_name(part.request.name());
+    *part.saved->mutable_policy() = part.request.policy();
+  }
+  return choice;
 }
 
 absl::StatusOr<SavedKeyspace> Clone(ClusterLink* link, const std::string& from,
@@ -310,13 +394,11 @@ absl::StatusOr<SavedKeyspace> Clone(ClusterLink* link, const std::string& from,
     finish.add_keyspace_ids(begun->keyspace_id());
     status = status.ok() ? link->Call(std::move(finish)).status() : status;
   }
-  // A cluster that has just failed to answer would make these wait as long again.
+  reader.Abandon();
+  // A cluster that has just failed to answer would make this wait as long again.
   if (const client::Result* failed = link->ResultOf(status);
-      failed == nullptr || !IsTransient(failed->reason)) {
-    reader.Register({}, /*end=*/true).IgnoreError();
-    if (begun.ok() && !status.ok()) {
-      PurgeHidden(link, to, begun->keyspace_id());
-    }
+      begun.ok() && !status.ok() && (failed == nullptr || !IsTransient(failed->reason))) {
+    PurgeHidden(link, to, begun->keyspace_id());
   }
   return status.ok() ? absl::StatusOr<SavedKeyspace>(std::move(copy)) : status;
 }

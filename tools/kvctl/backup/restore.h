@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "tools/kvctl/admin/cluster_link.h"
-#include "tools/kvctl/backup/catalog.h"
+#include "tools/kvctl/backup/snapshot_choice.h"
 
 namespace quorate::kvctl {
 
@@ -22,17 +22,23 @@ struct RestoreOptions {
   std::string as{};        // a new name for the only keyspace
   absl::Time at = absl::InfiniteFuture();
   std::string at_text{};  // as typed, so that "10m ago" continues the restore that it began
+  std::string cluster{};  // these two are as in Wanted
+  bool one_moment = false;
+  std::string identity{};  // the secret keys
   NewShape shape{};
   uint32_t era_above = 0;  // the source cluster's highest era, if it exceeds the manifest's
   bool dry_run = false;
 };
 
-// Restores the last snapshot up to `options.at`, or continues an unfinished restore from this
-// store. Returns that snapshot with the restored keyspaces only, under their new names and
-// policies. After an error no keyspace has become visible, unless the last call's outcome is
-// unknown.
-absl::StatusOr<Snapshot> Restore(ClusterLink* link, FileStore* store,
-                                 const RestoreOptions& options);
+[[nodiscard]] Wanted WantedBy(const RestoreOptions& options);
+// Reports the warnings, and the cluster, the backup and the moment of each snapshot.
+void AnnounceChoice(const ClusterLink& link, const Choice& choice,
+                    const std::string& target_cluster);
+
+// Restores the newest copies up to `options.at`, or continues an unfinished restore from this
+// store. Returns them under their new names and policies. After an error no keyspace has become
+// visible, unless the last call's outcome is unknown.
+absl::StatusOr<Choice> Restore(ClusterLink* link, FileStore* store, const RestoreOptions& options);
 
 // Copies one moment of `from`, which may be a dropped NAME~ID, to a new keyspace. `job_id` must be
 // random and not 0. Returns the new keyspace's name and policy.

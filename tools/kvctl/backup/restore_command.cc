@@ -1,19 +1,23 @@
 // kvctl restore, and kvctl keyspace clone.
 #include <cstdio>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "absl/strings/ascii.h"
+#include "absl/strings/strip.h"
 #include "absl/time/clock.h"
 #include "common/random.h"
-#include "common/text_parsing.h"
 #include "common/tls/user_names.h"
 #include "fmt/format.h"
+#include "fmt/ranges.h"
 #include "tools/kvctl/backup/backup_run.h"
+#include "tools/kvctl/backup/file_names.h"
 #include "tools/kvctl/backup/restore.h"
 #include "tools/kvctl/cli/commands.h"
+#include "tools/kvctl/cli/moment.h"
 #include "tools/kvctl/output/encoding.h"
 
 namespace quorate::kvctl {
@@ -34,23 +38,16 @@ struct CloneFlags {
   uint64_t bytes_per_second = 0;
 };
 
-// Takes "10m ago", or a date and time. Without a zone that is local time.
-std::optional<absl::Time> ParseMoment(const std::string& text) {
-  constexpr std::string_view kAgo = " ago";
-  if (text.ends_with(kAgo)) {
-    const auto milliseconds = ParseMilliseconds(text.substr(0, text.size() - kAgo.size()));
-    return milliseconds ? std::optional(absl::Now() - absl::Milliseconds(*milliseconds))
-                        : std::nullopt;
-  }
-  for (const char* const day : {"%Y-%m-%d%ET", "%Y-%m-%d "}) {
-    for (const char* const hour : {"%H:%M:%E*S %Ez", "%H:%M:%E*S", "%H:%M %Ez", "%H:%M"}) {
-      if (absl::Time time;
-          absl::ParseTime(std::string(day) + hour, text, absl::LocalTimeZone(), &time, nullptr)) {
-        return time;
-      }
-    }
-  }
-  return std::nullopt;
+absl::Status SetMoment(const std::optional<std::string>& typed, absl::Time now,
+                       RestoreOptions* options) {
+  const std::string path(absl::StripSuffix(typed.value_or(""), "/"));
+  options->at_text = path.substr(path.rfind('/') + 1);  // `backup create` prints a whole path
+  const auto at =
+      !typed || IsBackupName(options->at_text) ? absl::InfiniteFuture() : ParseMoment(*typed, now);
+  options->at = at.value_or(now);
+  return at.ok() ? absl::OkStatus()
+                 : absl::InvalidArgumentError(fmt::format("--at: {}, or the name of a backup",
+                                                          std::string(at.status().message())));
 }
 
 // Returns the kind, the user or pattern, and the rest of what the change adds.
@@ -72,18 +69,20 @@ std::vector<std::string> AddedBy(const kv::v1::AccessChange& change) {
       token.hash().empty() ? "no token" : "token " + ToHex(token.hash().substr(0, kTokenIdBytes))};
 }
 
-int RestoreUsers(Context& context, BackupRun& run, ClusterLink* link, FileStore* store,
+int RestoreUsers(Context& context, BackupRun& run, ClusterLink* link, const Choice& choice,
                  const RestoreOptions& options) {
-  const auto backups = ListBackups(*store);
-  const auto snapshot =
-      backups.ok() ? FindSnapshot(*store, *backups, options.at, "") : backups.status();
-  if (!snapshot.ok() || !snapshot->manifest.has_access()) {
-    return run.Fail(snapshot.ok()
-                        ? absl::NotFoundError("the snapshot has no users: it is not of the "
-                                              "whole cluster")
-                        : snapshot.status());
+  const Manifest& manifest = choice.snapshots.front().manifest;
+  const auto access = SavedAccess(manifest, options.identity);
+  if (!access.ok()) {
+    return run.Fail(access.status());
   }
-  const kv::v1::Access& saved = snapshot->manifest.access();
+  const kv::v1::Access& saved = *access;
+  // After a disaster, the new cluster may have been backed up before it got its users.
+  if (saved.users().empty() && saved.rules().empty() && choice.has_other_clusters) {
+    return context.FailUsage(
+        "that backup has no users, and the URL also has backups of another cluster: choose with "
+        "--cluster; `kvctl backup list` shows the ids");
+  }
   // Rules alone need no credentials while authentication is off.
   const auto shown = link->Call(kv::v1::GetAccessRequest());
   const auto now = !shown.ok()             ? shown.status()
@@ -108,8 +107,7 @@ int RestoreUsers(Context& context, BackupRun& run, ClusterLink* link, FileStore*
     table.Add({row[0], Printable(row[1]), Printable(row[2])});
     added.push_back({{"kind", row[0]}, {"of", row[1]}, {"what", row[2]}});
   }
-  context.Print(
-      table, {{"time", snapshot->manifest.time()}, {"dry_run", options.dry_run}, {"added", added}});
+  context.Print(table, {{"time", manifest.time()}, {"dry_run", options.dry_run}, {"added", added}});
   if (saved.users().empty()) {
     context.Remark("The backup has no users.");
   }
@@ -117,40 +115,66 @@ int RestoreUsers(Context& context, BackupRun& run, ClusterLink* link, FileStore*
     context.Remark("Authentication was on in the backup, and is off here: `kvctl auth enable`.");
   }
   std::fflush(stdout);
-  return status.ok() ? kExitDone : run.Fail(status);
+  return status.ok() ? run.ExitFor(MissingIn(manifest), "the backup") : run.Fail(status);
+}
+
+int RestoreKeyspaces(Context& context, BackupRun& run, ClusterLink* link, FileStore* store,
+                     const RestoreOptions& options) {
+  const auto restored = Restore(link, store, options);
+  if (!restored.ok()) {
+    return run.Fail(restored.status());
+  }
+  run.EndProgress();
+  PrintSnapshots(
+      context, restored->snapshots,
+      {{"restored", !options.dry_run}, {"seconds", run.seconds()}, {"missing", restored->missing}});
+  std::set<std::string> backups;
+  std::string_view more;
+  for (const Snapshot& snapshot : restored->snapshots) {
+    backups.insert(store->Locate(snapshot.backup));
+    const auto access = options.keyspace.empty() ? SavedAccess(snapshot.manifest, options.identity)
+                                                 : kv::v1::Access();
+    if (access.ok() && access->users_size() + access->rules_size() > 0) {
+      more = " It also has users or quotas, which `kvctl restore --users` adds.";
+    }
+  }
+  context.Remark(fmt::format("{} from {}.{}",
+                             options.dry_run ? "This dry run would restore" : "Restored",
+                             fmt::join(backups, " and "), more));
+  return run.ExitFor(restored->missing, "the restore");
 }
 
 int RunRestore(Context& context, const RestoreFlags& flags) {
   RestoreOptions options = flags.options;
-  const auto at = flags.at ? ParseMoment(*flags.at) : absl::InfiniteFuture();
-  if (!at) {
-    return context.FailUsage(
-        R"(--at: a time such as 2026-03-01T14:05:00Z, "2026-03-01 14:05" or "10m ago")");
+  if (const absl::Status status = SetMoment(flags.at, absl::Now(), &options); !status.ok()) {
+    return context.FailUsage(status);
   }
-  options.at = *at;
-  options.at_text = flags.at.value_or("");
   BackupRun run(context);
   FileStore* const store = run.OpenStore(flags.store);
   ClusterLink* const link = store == nullptr ? nullptr : run.Connect(flags.bytes_per_second);
   if (link == nullptr) {
     return kExitUsage;
   }
-  if (flags.users) {
-    return RestoreUsers(context, run, link, store, options);
+  // "10m ago" counts by the cluster's clock.
+  kv::v1::GetClusterStateRequest request;
+  request.set_named_only(true);
+  const auto cluster = link->Call(std::move(request));
+  if (const absl::Status status =
+          cluster.ok() ? SetMoment(flags.at, link->WallNow(), &options) : cluster.status();
+      !status.ok()) {
+    return run.Fail(status);
   }
-  const auto restored = Restore(link, store, options);
-  if (!restored.ok()) {
-    return run.Fail(restored.status());
+  if (!flags.users) {
+    return RestoreKeyspaces(context, run, link, store, options);
   }
-  run.EndProgress();
-  PrintSnapshot(context, *restored, {{"restored", !options.dry_run}, {"seconds", run.seconds()}});
-  const kv::v1::Access& access = restored->manifest.access();
-  const bool has_more = options.keyspace.empty() && access.users_size() + access.rules_size() > 0;
-  context.Remark(fmt::format(
-      "{} from {}.{}", options.dry_run ? "This dry run would restore" : "Restored",
-      store->Locate(restored->backup),
-      has_more ? " It also has users or quotas, which `kvctl restore --users` adds." : ""));
-  return kExitDone;
+  Wanted wanted = WantedBy(options);
+  wanted.users = true;
+  const auto choice = ChooseSnapshots(*store, wanted, cluster->cluster_id(), link->WallNow());
+  if (!choice.ok()) {
+    return run.Fail(choice.status());
+  }
+  AnnounceChoice(*link, *choice, cluster->cluster_id());
+  return RestoreUsers(context, run, link, *choice, options);
 }
 
 int RunClone(Context& context, const CloneFlags& flags) {
@@ -193,8 +217,17 @@ void AddRestoreCommand(Command& root) {
   AddStoreFlags(restore, flags.store);
   restore.Argument("[KEYSPACE]", &options.keyspace, "default: all").NotEmpty();
   restore.Flag("--as NAME", &options.as, "give it another name").NoEnvironment().NotEmpty();
-  restore.Flag("--at TIME", &flags.at, "use the last snapshot before this; default: the newest")
+  restore
+      .Flag("--at TIME", &flags.at,
+            "use the last snapshot before this time, or of the backup with this name")
       .NoEnvironment();
+  restore
+      .Flag("--cluster ID", &options.cluster, "use this cluster's backups, if the URL has several")
+      .NoEnvironment()
+      .NotEmpty();
+  restore.Flag("--one-moment", &options.one_moment,
+               "take all keyspaces from one snapshot, even if some have newer copies");
+  AddIdentityFlag(restore, &options.identity);
   AddShapeFlags(restore, options.shape);
   restore
       .Flag("--era-above ERA", &options.era_above,

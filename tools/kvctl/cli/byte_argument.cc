@@ -11,13 +11,25 @@
 namespace quorate::kvctl {
 namespace {
 
+absl::StatusOr<std::string> ReadAllOf(std::istream& in) {
+  constexpr size_t kBytesMax = size_t{64} << 20;
+  std::string bytes;
+  for (std::istreambuf_iterator<char> byte(in), end; byte != end; ++byte) {
+    if (bytes.size() == kBytesMax) {
+      return absl::InvalidArgumentError("it has more than 64 MiB, which no key or value can have");
+    }
+    bytes.push_back(*byte);
+  }
+  return bytes;
+}
+
 absl::StatusOr<std::string> ReadStandardInput() {
   static bool taken = false;
   if (taken) {
     return absl::InvalidArgumentError("only one argument can be - (standard input)");
   }
   taken = true;
-  return std::string(std::istreambuf_iterator<char>(std::cin), {});
+  return ReadAllOf(std::cin);
 }
 
 absl::StatusOr<std::string> ReadFile(const std::string& path) {
@@ -25,7 +37,7 @@ absl::StatusOr<std::string> ReadFile(const std::string& path) {
   // Reading a directory as a stream would throw.
   if (!std::filesystem::is_directory(path, error)) {
     std::ifstream file(path, std::ios::binary);
-    std::string bytes{std::istreambuf_iterator<char>(file), {}};
+    auto bytes = ReadAllOf(file);
     if (file.is_open() && !file.bad()) {
       return bytes;
     }
@@ -55,6 +67,15 @@ absl::Status ReadNamedBytes(std::string_view name, const std::string& text, Enco
   }
   bytes->swap(*read);
   return absl::OkStatus();
+}
+
+bool ReadLine(std::istream& in, size_t bytes_max, std::string* line) {
+  line->clear();
+  char byte = 0;
+  while (line->size() <= bytes_max && in.get(byte) && byte != '\n') {
+    line->push_back(byte);
+  }
+  return in.good() || !line->empty();
 }
 
 }  // namespace quorate::kvctl

@@ -2,6 +2,7 @@
 #ifndef TOOLS_KVCTL_CLI_BYTE_ARGUMENT_H_
 #define TOOLS_KVCTL_CLI_BYTE_ARGUMENT_H_
 
+#include <istream>
 #include <string>
 #include <string_view>
 
@@ -18,6 +19,9 @@ absl::StatusOr<std::string> ReadByteArgument(const std::string& text, Encoding e
 // Like ReadByteArgument, but prefixes errors with `name`, the flag or argument.
 absl::Status ReadNamedBytes(std::string_view name, const std::string& text, Encoding encoding,
                             std::string* bytes);
+
+// As std::getline, but it stops once the line has more than `bytes_max` bytes.
+bool ReadLine(std::istream& in, size_t bytes_max, std::string* line);
 
 }  // namespace quorate::kvctl
 

@@ -133,6 +133,10 @@ CLI::Option* BindOption(CLI::App& app, const Option& option) {
   if (option.values) {
     bound->expected(option.values->first, option.values->second);
   }
+  // Such a flag is repeated or has commas, so that it does not take the arguments behind it.
+  if (std::holds_alternative<Words*>(option.target) && !bound->get_positional() && !option.values) {
+    bound->allow_extra_args(false)->delimiter(',');
+  }
   if (option.not_empty) {
     bound->check([](const std::string& text) {
       return text.empty() ? "it is empty; give a value or leave the flag out" : "";

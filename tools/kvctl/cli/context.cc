@@ -60,7 +60,7 @@ std::string OtherKeyspaces(std::string_view typed, client::Client* client) {
 
 // A pipe gets one line.
 std::string ForStandardError(const std::string& text) {
-  return isatty(STDERR_FILENO) != 0 ? Wrapped(text) : text + "\n";
+  return WithoutControls(isatty(STDERR_FILENO) != 0 ? Wrapped(text) : text + "\n");
 }
 
 void AddReceipt(bool wanted, const client::Receipt& receipt, ErrorReport* report) {
@@ -71,9 +71,10 @@ void AddReceipt(bool wanted, const client::Receipt& receipt, ErrorReport* report
 
 }  // namespace
 
-Context::Context(GlobalOptions options) : options_(std::move(options)) {
+Context::Context(GlobalOptions options)
+    : options_(std::move(options)), is_terminal_(isatty(STDOUT_FILENO) != 0) {
   if (options_.format == Format::kAuto) {
-    brief_ = isatty(STDOUT_FILENO) != 0;
+    brief_ = is_terminal_;
     options_.format = brief_ ? Format::kTable : Format::kPlain;
   }
 }
@@ -85,7 +86,7 @@ bool Context::colour() const {
     const char* value = std::getenv(name);
     return std::string_view(value == nullptr ? "" : value);
   };
-  return isatty(STDOUT_FILENO) != 0 && variable("NO_COLOR").empty() && variable("TERM") != "dumb";
+  return is_terminal_ && variable("NO_COLOR").empty() && variable("TERM") != "dumb";
 }
 
 client::AdminOptions Context::admin_options(bool dry_run) const {
@@ -115,7 +116,7 @@ void Context::Print(const Table& table, const Json& json, std::string_view list)
   switch (format()) {
     case Format::kAuto:
     case Format::kTable:
-      Write(table.Aligned(colour()));
+      WriteRaw(table.Aligned(colour()));
       return;
     case Format::kPlain:
       Write(table.Tabbed(/*head=*/true));
@@ -150,7 +151,13 @@ void Context::PrintCsv(Table table, bool head) {
   Write(table.Csv(head));
 }
 
-void Context::Write(std::string_view bytes) { std::fwrite(bytes.data(), 1, bytes.size(), stdout); }
+void Context::Write(std::string_view bytes) {
+  is_terminal_ ? WriteRaw(WithoutControls(bytes)) : WriteRaw(bytes);
+}
+
+void Context::WriteRaw(std::string_view bytes) {
+  std::fwrite(bytes.data(), 1, bytes.size(), stdout);
+}
 
 void Context::WriteLine(const Json& json) { Write(Dump(json, -1) + "\n"); }
 
@@ -158,14 +165,14 @@ void Context::Remark(std::string_view text) {
   if (format() == Format::kTable) {
     Write(Wrapped(text));
   } else if (!json()) {
-    fmt::print(stderr, "{}", Wrapped(text));
+    fmt::print(stderr, "{}", WithoutControls(Wrapped(text)));
   }
 }
 
 void Context::Notify(std::string_view state, std::string_view message) const {
   const Json notice = {{"command", command()}, {"state", state}, {"message", message}};
   const std::string line = json()
-                               ? Dump({{"notice", notice}}, -1) + "\n"
+                               ? WithoutControls(Dump({{"notice", notice}}, -1)) + "\n"
                                : ForStandardError(fmt::format("kvctl {}: {}", command(), message));
   // Not fmt::print, which throws where nobody reads any more.
   std::fwrite(line.data(), 1, line.size(), stderr);
@@ -265,7 +272,7 @@ bool Confirm(std::string_view warning, std::string_view expected) {
   if (isatty(STDIN_FILENO) == 0) {
     return false;
   }
-  fmt::print(stderr, "{} to go on: ", warning);
+  fmt::print(stderr, "{} to go on: ", WithoutControls(warning));
   std::string typed;
   std::getline(std::cin, typed);
   return typed == expected;
@@ -316,7 +323,7 @@ void PrintError(bool as_json, const ErrorReport& report) {
       error["receipt"] = ReceiptJson(*report.receipt);
       error["attempts"] = report.attempts;
     }
-    fmt::print(stderr, "{}\n", Dump({{"error", error}}, -1));
+    fmt::print(stderr, "{}\n", WithoutControls(Dump({{"error", error}}, -1)));
     return;
   }
   fmt::print(stderr, "{}",
@@ -333,7 +340,7 @@ void PrintError(bool as_json, const ErrorReport& report) {
   if (report.code == kExitUnknown) {
     fmt::print(stderr, "outcome unknown: it may have been applied, or may be applied later\n");
   }
-  if (report.code == kExitCannotServe) {
+  if (report.code == kExitCannotServe && report.is_of_cluster) {
     fmt::print(stderr, "kvctl status shows what is missing\n");
   }
   if (!report.request_id.empty() &&

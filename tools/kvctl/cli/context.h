@@ -52,7 +52,10 @@ class Context {
   void Print(const Table& table, const Json& json, std::string_view list = {});
   // All of --output csv goes through this, so that no spreadsheet runs a user's text.
   void PrintCsv(Table table, bool head);
+  // On a terminal, Write escapes control characters. WriteRaw is for colours and cursor movements.
   void Write(std::string_view bytes);
+  void WriteRaw(std::string_view bytes);
+  [[nodiscard]] bool is_terminal() const { return is_terminal_; }
   void WriteLine(const Json& json);
   // Prints a note for people: below a table, on standard error with the formats for pipes, and not
   // at all with JSON, which has fields for it.
@@ -86,6 +89,7 @@ class Context {
   [[nodiscard]] int FailWith(ErrorReport report, bool is_of_call = true) const;
 
   GlobalOptions options_;
+  bool is_terminal_;
   bool brief_ = false;
   bool has_guarded_cells_ = false;
   std::string applied_;  // empty: the command has changed nothing so far
@@ -113,6 +117,7 @@ struct ErrorReport {
   std::optional<client::Version> current_version{};
   std::optional<std::string> current_value{};
   Encoding encoding = Encoding::kText;  // of that value
+  bool is_of_cluster = true;            // if not, `kvctl status` cannot help
 };
 
 // Prints a consistency violation on standard error, as text or as {"breach": {…}}.

@@ -45,6 +45,7 @@ const std::vector<ExitCodeInfo>& ExitCodeTable() {
       {kExitLockHeld, "lock: another client holds the lock; the command was not run"},
       {kExitLockLost, "lock: the lock may have been lost; the command was stopped"},
       {kExitDegraded, "health, what-if: all keys are served, but something needs attention"},
+      {kExitIncomplete, "backup, restore: the backup lacks something; the rest was done"},
       {kExitCannotRun, "watch, lock: the command cannot be started"},
       {kExitInterrupted, "interrupted by SIGINT"}};
   return *kTable;

@@ -22,6 +22,7 @@ enum ExitCode : int {
   kExitLockHeld = 9,     // another client holds the lock
   kExitLockLost = 10,    // the lock may have been lost while the command ran
   kExitDegraded = 11,    // health: all is served, but something needs attention
+  kExitIncomplete = 12,  // a backup lacks a keyspace or the users
   kExitCannotRun = 127,  // watch or lock could not start its program; as in shells
   kExitInterrupted = 130,
 };

@@ -9,6 +9,8 @@
 #include "common/random.h"
 #include "common/tls/token.h"
 #include "fmt/format.h"
+#include "proto/json_lines.h"
+#include "tools/kvctl/console/limited_server.h"
 #include "tools/kvctl/console/page_files.h"
 
 namespace quorate::kvctl {
@@ -44,6 +46,10 @@ bool RefuseStranger(const httplib::Request& request, int port, const std::string
     AnswerWithJson(416, ErrorJson("usage", "the console serves only whole files"), response);
     return true;
   }
+  if (request.has_header("Content-Encoding")) {  // it could unpack to any size
+    AnswerWithJson(415, ErrorJson("usage", "the console takes no compressed requests"), response);
+    return true;
+  }
   // Hashes are compared, so that the time taken says nothing about the token.
   if (request.method != "GET" &&
       HashOfToken(request.get_header_value("Authorization")) != HashOfToken("Bearer " + token)) {
@@ -74,6 +80,12 @@ void ServePageFile(const httplib::Request& request, httplib::Response& response)
 
 void ServeCall(const ConsoleCall& call, const httplib::Request& request,
                httplib::Response* response) {
+  if (!IsJsonWithin(request.body)) {
+    AnswerWithJson(400,
+                   ErrorJson("usage", "the request is nested too deeply, or has too many values"),
+                   response);
+    return;
+  }
   try {
     AnswerWithJson(200, call(Json::parse(request.body)), response);
   } catch (const Json::exception& error) {
@@ -93,7 +105,7 @@ Json ErrorJson(const client::Result& failed) {
   return json;
 }
 
-ConsoleServer::ConsoleServer() : server_(std::make_unique<httplib::Server>()) {}
+ConsoleServer::ConsoleServer() : server_(NewLimitedServer(2 * kConsoleRequestBytesMax)) {}
 
 ConsoleServer::~ConsoleServer() {
   if (thread_.joinable()) {
@@ -121,7 +133,6 @@ absl::StatusOr<std::unique_ptr<ConsoleServer>> ConsoleServer::Start(uint16_t por
   const std::string token = fmt::format("{:016x}{:016x}", KernelSeed(), KernelSeed());
   console->url_ = fmt::format("http://127.0.0.1:{}/#token={}", bound, token);
   server.new_task_queue = [] { return new httplib::ThreadPool(kConsoleThreads); };
-  server.set_keep_alive_max_count(1);  // an idle connection would hold a thread
   server.set_payload_max_length(kConsoleRequestBytesMax);
   server.set_default_headers(
       {{"Content-Security-Policy",

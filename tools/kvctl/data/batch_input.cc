@@ -7,6 +7,7 @@
 #include "fmt/format.h"
 #include "proto/json_lines.h"
 #include "quorate/transaction.h"
+#include "tools/kvctl/cli/byte_argument.h"
 
 namespace quorate::kvctl {
 namespace {
@@ -74,11 +75,17 @@ absl::StatusOr<client::BatchOperation> ParseBatchLine(std::string_view line,
 absl::StatusOr<client::BatchOperations> ReadBatch(std::istream& in,
                                                   std::vector<std::string>* keyspaces,
                                                   const std::string& default_keyspace) {
+  constexpr size_t kLineBytesMax = 7 * client::kBatchBytesMax;  // an escape takes six bytes
   const bool transacts = keyspaces != nullptr;
   const size_t most = transacts ? client::kTransactionStepsMax : client::kBatchOperationsMax;
   client::BatchOperations operations;
   std::string text;
-  for (uint64_t line = 1; std::getline(in, text); ++line) {
+  for (uint64_t line = 1; ReadLine(in, kLineBytesMax, &text); ++line) {
+    if (text.size() > kLineBytesMax) {
+      return Invalid(fmt::format(
+          "line {}: it is longer than {} bytes, and a {} has at most {} bytes of keys and values",
+          line, kLineBytesMax, transacts ? "transaction" : "batch", client::kBatchBytesMax));
+    }
     if (text.find_first_not_of(" \t\r") == std::string::npos) {
       continue;
     }

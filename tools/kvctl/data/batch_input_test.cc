@@ -106,6 +106,16 @@ TEST(BatchInputTest, SaysWhatIsWrongWithATimeOrCondition) {
   }
 }
 
+TEST(BatchInputTest, SaysWhyALineIsNoOperation) {
+  EXPECT_THAT(ErrorOf(std::string("\xff\xfe{\0}\0", 6)), HasSubstr("UTF-16"));
+  EXPECT_THAT(ErrorOf("{\"op\":\"get\",\"key\":\"\xfc\"}"), HasSubstr("Latin-1"));
+  EXPECT_THAT(ErrorOf("{"), HasSubstr("on one line"));
+  EXPECT_THAT(ErrorOf(R"({"op":"del","key":"a","key":"b"})"), HasSubstr("given twice"));
+  std::istringstream endless(std::string(40 << 20, 'x'));
+  EXPECT_THAT(ReadBatch(endless).status().ToString(), HasSubstr("longer than"));
+  EXPECT_FALSE(endless.eof());
+}
+
 TEST(BatchInputTest, NamesTheLineAndTheBound) {
   std::istringstream bad("{\"op\":\"get\",\"key\":\"a\"}\n\nnonsense\n");
   EXPECT_THAT(std::string(ReadBatch(bad).status().message()), HasSubstr("line 3"));

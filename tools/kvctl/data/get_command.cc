@@ -1,3 +1,5 @@
+#include <unistd.h>
+
 #include <cstdio>
 #include <string>
 #include <utility>
@@ -19,7 +21,8 @@ namespace {
 void PrintSiblings(Context& context, const client::GetResult& result) {
   fmt::print(stderr, "{} more, from concurrent writes:\n", result.siblings.size());
   for (const std::string& sibling : result.siblings) {
-    fmt::print(stderr, "{}\n", Encode(sibling, context.options().encoding));
+    const std::string text = Encode(sibling, context.options().encoding);
+    fmt::print(stderr, "{}\n", isatty(STDERR_FILENO) != 0 ? WithoutControls(text) : text);
   }
   fmt::print(stderr, "put the merged value with --replaces {}\n", ToBase64(result.context));
 }
@@ -59,10 +62,9 @@ int PrintValue(Context& context, const DataFlags& flags, const std::string& key,
     table.Add(std::move(row));
     context.Print(table, {});
   } else {
-    context.Write(flags.show_ttl ? TimeLeftText(result.ttl) : Encode(result.value, encoding));
-    if (context.format() != Format::kRaw) {
-      context.Write("\n");
-    }
+    const std::string text =
+        flags.show_ttl ? TimeLeftText(result.ttl) : Encode(result.value, encoding);
+    context.format() == Format::kRaw ? context.WriteRaw(text) : context.Write(text + "\n");
   }
   if (!result.siblings.empty()) {
     PrintSiblings(context, result);

@@ -68,7 +68,7 @@ absl::StatusOr<ResumePoint> LoadResumePoint(const std::string& path, const Watch
   } else if (error != 0) {
     return refuse("cannot be read: " + std::generic_category().message(error));
   }
-  auto json = Json::parse(text, nullptr, /*allow_exceptions=*/false);
+  auto json = IsJsonWithin(text) ? Json::parse(text, nullptr, /*allow_exceptions=*/false) : Json();
   absl::StatusOr<std::string> token = absl::InvalidArgumentError("no object");
   if (json.is_object()) {
     token = TakeBytes(json, "token");

@@ -1,4 +1,3 @@
-#include <sys/mman.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -22,6 +21,7 @@
 #include "tools/kvctl/data/resume_file.h"
 #include "tools/kvctl/output/text_format.h"
 #include "tools/kvctl/process/child_process.h"
+#include "tools/kvctl/process/filter_program.h"
 #include "tools/kvctl/process/signals.h"
 #include "tools/kvctl/process/supervisor.h"
 
@@ -72,18 +72,6 @@ absl::StatusOr<WatchedKeys> WatchedKeysOf(const WatchFlags& flags, Encoding enco
     return absl::InvalidArgumentError("KEY is empty; leave it out to watch the whole keyspace");
   }
   return keys;
-}
-
-// Unlike a pipe, a memory file may be left unread. On failure, returns -1 and sets errno.
-int FileWithValue(std::string_view value) {
-  const int file = memfd_create("value", MFD_CLOEXEC);
-  if (file >= 0 &&
-      pwrite(file, value.data(), value.size(), 0) != static_cast<ssize_t>(value.size())) {
-    close(file);
-    errno = ENOSPC;
-    return -1;
-  }
-  return file;
 }
 
 // One run of `kvctl watch`, from the moment at which signals are caught. The steps return an exit
@@ -229,7 +217,9 @@ class WatchRun {
       return Print(EventWords(event, flags_.keys_only, context_.options().encoding));
     }
     if (flags_.program.empty()) {
-      return Print(EventLine(event, {.keys_only = flags_.keys_only, .base64 = context_.base64()}));
+      const std::string line =
+          EventLine(event, {.keys_only = flags_.keys_only, .base64 = context_.base64()});
+      return Print(context_.is_terminal() ? WithoutControls(line) : line);
     }
     return event.kind == client::WatchEvent::Kind::kReady ? std::nullopt : RunProgram(event);
   }
@@ -266,7 +256,7 @@ class WatchRun {
     ChildOptions options{.command = flags_.program,
                          .environment = EventVariables(event),
                          .dropped = "KVCTL_EVENT_",
-                         .input = FileWithValue(event.value)};
+                         .input = MemoryFileWith(event.value)};
     if (options.input < 0) {
       return context_.FailAs(kExitCannotRun, "cannot-run",
                              "cannot buffer the value: " + std::generic_category().message(errno));

@@ -159,19 +159,6 @@ absl::StatusOr<JsonPiece> TakeJsonValue(TextStream* text) {
   return piece;
 }
 
-size_t DepthOfJson(std::string_view json) {
-  TextStream text(json);
-  size_t depth = 0;
-  size_t most = 0;
-  for (size_t at = 0; at < json.size();
-       at = json[at] == '"' ? EndOfJsonString(&text, at) : at + 1) {
-    depth += json[at] == '{' || json[at] == '[' ? 1 : 0;
-    depth -= json[at] == '}' || json[at] == ']' ? 1 : 0;
-    most = std::max(most, depth);
-  }
-  return most;
-}
-
 absl::StatusOr<std::string> TakeJsonName(TextStream* text) {
   if (text->SkipSpace() != '"') {
     return NotJson(text, "a name in double quotes");

@@ -25,9 +25,6 @@ absl::StatusOr<std::string> TakeJsonName(TextStream* text);
 // false. With `is_first`, no comma is expected.
 absl::StatusOr<bool> TakeJsonComma(TextStream* text, char close, bool is_first);
 
-// Returns the maximum nesting depth of valid JSON.
-[[nodiscard]] size_t DepthOfJson(std::string_view json);
-
 }  // namespace quorate::kvctl
 
 #endif  // TOOLS_KVCTL_IMPORT_JSON_SPLITTER_H_

@@ -83,9 +83,9 @@ absl::Status TakeRareMembers(const JsonMembers& members, Record* record) {
   Json json;
   for (const auto& [name, value] : members) {
     if (name == "siblings" || name.starts_with("ttl")) {
-      // The library copies a nested value by recursion.
-      if (!value.is_string && DepthOfJson(value.text) > 2) {
-        return absl::InvalidArgumentError(fmt::format("\"{}\" is nested too deeply", name));
+      if (!value.is_string && !IsJsonWithin(value.text)) {
+        return absl::InvalidArgumentError(
+            fmt::format("\"{}\" is nested too deeply, or has too many values", name));
       }
       json[name] = value.is_string ? Json(value.text) : Json::parse(value.text, nullptr, false);
     }

@@ -121,7 +121,7 @@ int ShowTop(Context& context, client::Client* client, const TopFlags& flags, Liv
   load.update(LoadJson(result, flags.limit, context.base64()));
   if (context.format() == Format::kTable) {
     const std::string text = TopText(context, load, flags.limit);
-    context.Write(
+    context.WriteRaw(
         screen == nullptr ? text : screen->Next(NowText() + ", over the last 5 to 10 s\n" + text));
   } else if (screen != nullptr && context.json()) {
     context.WriteLine(load);

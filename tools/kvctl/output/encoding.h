@@ -27,6 +27,8 @@ constexpr char UnescapedByte(char byte) {
 
 // Returns printable text unchanged, and anything else quoted with \xNN escapes.
 std::string Printable(std::string_view bytes);
+// Escapes all that a terminal would obey, except tabs and line ends. JSON keeps its meaning.
+std::string WithoutControls(std::string_view text);
 
 }  // namespace quorate::kvctl
 

@@ -6,6 +6,7 @@
 #include <string_view>
 
 #include "common/text_parsing.h"
+#include "tools/kvctl/output/encoding.h"
 #include "tools/kvctl/output/text_format.h"
 
 namespace quorate::kvctl {
@@ -107,7 +108,7 @@ std::string Table::Aligned(bool colour) const {
   for (const auto& row : rows_) {
     std::vector<std::string>& line = lines.emplace_back();
     for (const std::string& cell : row) {
-      line.push_back(OneLine(cell));
+      line.push_back(WithoutControls(OneLine(cell)));
     }
   }
   std::vector<size_t> widths(columns_.size());

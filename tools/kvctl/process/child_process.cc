@@ -52,8 +52,10 @@ std::vector<std::string> EnvironmentOf(const ChildOptions& options) {
     dup2(log, STDOUT_FILENO);
     dup2(log, STDERR_FILENO);
   }
-  if (options.input >= 0) {
-    dup2(options.input, STDIN_FILENO);
+  int stream = STDIN_FILENO;
+  for (const int file : {options.input, options.output, options.errors}) {
+    dup2(file < 0 ? stream : file, stream);
+    ++stream;
   }
   if (options.inherited >= 0) {
     fcntl(options.inherited, F_SETFD, 0);

@@ -21,7 +21,9 @@ struct ChildOptions {
   // If set, output goes to this file, input is empty, and terminal signals do not reach the child.
   // Otherwise it shares kvctl's streams and terminal.
   std::string log_file{};
-  int input = -1;      // its standard input; negative: see log_file
+  int input = -1;   // its standard input; negative: see log_file
+  int output = -1;  // its standard output and error, likewise
+  int errors = -1;
   int inherited = -1;  // one more file descriptor that it keeps
   // If this or log_file is set, the child gets SIGKILL instead of SIGTERM when kvctl ends.
   bool killed_with_parent = false;

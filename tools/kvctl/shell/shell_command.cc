@@ -22,6 +22,7 @@
 
 #include "fmt/format.h"
 #include "fmt/ranges.h"
+#include "tools/kvctl/cli/byte_argument.h"
 #include "tools/kvctl/cli/cli.h"
 #include "tools/kvctl/cli/commands.h"
 #include "tools/kvctl/cli/config_file.h"
@@ -164,11 +165,14 @@ int Shell::RunKvctl(std::vector<std::string> words, int input) {
 }
 
 int Shell::RunScript() {
+  constexpr size_t kLineBytesMax = size_t{2} << 20;
   // A command must not read the lines behind its own.
   const int nothing = open("/dev/null", O_RDONLY | O_CLOEXEC);
   std::optional<int> code = kExitDone;
-  for (std::string line; code == kExitDone && std::getline(std::cin, line);) {
-    code = RunLine(line.substr(0, line.size() - (line.ends_with('\r') ? 1 : 0)), nothing);
+  for (std::string line; code == kExitDone && ReadLine(std::cin, kLineBytesMax, &line);) {
+    code = line.size() > kLineBytesMax
+               ? context_.FailUsage("a line is longer than 2 MiB; pass a large value as @FILE")
+               : RunLine(line.substr(0, line.size() - (line.ends_with('\r') ? 1 : 0)), nothing);
   }
   close(nothing);
   return code.value_or(kExitDone);

@@ -1,4 +1,4 @@
-#include "tools/kvctl/backup/s3_signature.h"
+#include "tools/kvctl/backup/s3/s3_signature.h"
 
 #include <openssl/hmac.h>
 #include <openssl/sha.h>
@@ -24,12 +24,12 @@ std::string UriEscaped(std::string_view text, bool keeps_slashes) {
   return escaped;
 }
 
-std::string QueryOf(const S3Request& request) {
-  std::string query;
-  for (const auto& [name, value] : request.query) {
-    query += fmt::format("{}{}={}", query.empty() ? "" : "&", name, UriEscaped(value, false));
-  }
-  return query;
+std::string Md5Of(std::string_view bytes) {
+  std::string sum(16, '\0');
+  const bool is_allowed =
+      EVP_Digest(bytes.data(), bytes.size(), reinterpret_cast<unsigned char*>(sum.data()), nullptr,
+                 EVP_md5(), nullptr) == 1;
+  return is_allowed ? sum : "";  // FIPS mode forbids it
 }
 
 std::string HmacOf(std::string_view key, std::string_view text) {
@@ -42,12 +42,21 @@ std::string HmacOf(std::string_view key, std::string_view text) {
 
 }  // namespace
 
+std::string FormOf(const std::map<std::string, std::string>& fields) {
+  std::string query;
+  for (const auto& [name, value] : fields) {
+    query += fmt::format("{}{}={}", query.empty() ? "" : "&", name, UriEscaped(value, false));
+  }
+  return query;
+}
+
 std::string TargetOf(const S3Request& request) {
-  return UriEscaped(request.path, true) + (request.query.empty() ? "" : "?" + QueryOf(request));
+  return UriEscaped(request.path, true) +
+         (request.query.empty() ? "" : "?" + FormOf(request.query));
 }
 
 std::vector<std::string> SignedHeaders(const S3Request& request, const S3Keys& keys,
-                                       const std::string& region, absl::Time now) {
+                                       absl::Time now) {
   const std::string time = absl::FormatTime("%Y%m%dT%H%M%SZ", now, absl::UTCTimeZone());
   const std::string body_hash = Sha256Of(request.body);
   std::map<std::string, std::string> headers{
@@ -55,16 +64,27 @@ std::vector<std::string> SignedHeaders(const S3Request& request, const S3Keys& k
   if (!keys.session_token.empty()) {
     headers["x-amz-security-token"] = keys.session_token;
   }
+  if (!request.content_type.empty()) {
+    headers["content-type"] = request.content_type;
+    // A bucket with Object Lock takes no upload without a checksum.
+    const std::string md5 = Md5Of(request.body);
+    headers[md5.empty() ? "x-amz-checksum-sha256" : "content-md5"] =
+        ToBase64(md5.empty() ? *FromHex(body_hash) : md5);
+  }
   std::vector<std::string> lines;
   std::string names;
   for (const auto& [name, value] : headers) {
     lines.push_back(fmt::format("{}:{}", name, value));
     names += (names.empty() ? "" : ";") + name;
   }
+  if (keys.key_id.empty()) {
+    return lines;
+  }
   const std::string canonical =
       fmt::format("{}\n{}\n{}\n{}\n\n{}\n{}", request.method, UriEscaped(request.path, true),
-                  QueryOf(request), fmt::join(lines, "\n"), names, body_hash);
-  const std::array<std::string, 4> scope{time.substr(0, 8), region, "s3", "aws4_request"};
+                  FormOf(request.query), fmt::join(lines, "\n"), names, body_hash);
+  const std::array<std::string, 4> scope{time.substr(0, 8), request.region, request.service,
+                                         "aws4_request"};
   std::string key = "AWS4" + keys.secret;
   for (const std::string& part : scope) {
     key = HmacOf(key, part);

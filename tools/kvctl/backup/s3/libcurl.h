@@ -1,7 +1,7 @@
 // libcurl is loaded only when it is needed. Linked, it and the libraries that it uses would add a
 // third to the start of every kvctl command.
-#ifndef TOOLS_KVCTL_BACKUP_LIBCURL_H_
-#define TOOLS_KVCTL_BACKUP_LIBCURL_H_
+#ifndef TOOLS_KVCTL_BACKUP_S3_LIBCURL_H_
+#define TOOLS_KVCTL_BACKUP_S3_LIBCURL_H_
 
 #include <curl/curl.h>
 
@@ -27,4 +27,4 @@ absl::StatusOr<Libcurl> LoadLibcurl();
 
 }  // namespace quorate::kvctl
 
-#endif  // TOOLS_KVCTL_BACKUP_LIBCURL_H_
+#endif  // TOOLS_KVCTL_BACKUP_S3_LIBCURL_H_

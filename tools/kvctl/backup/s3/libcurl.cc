@@ -1,4 +1,4 @@
-#include "tools/kvctl/backup/libcurl.h"
+#include "tools/kvctl/backup/s3/libcurl.h"
 
 #include <dlfcn.h>
 

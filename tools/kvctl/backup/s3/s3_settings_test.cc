@@ -1,4 +1,4 @@
-#include "tools/kvctl/backup/s3_settings.h"
+#include "tools/kvctl/backup/s3/s3_settings.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "tools/kvctl/backup/file_names.h"
+#include "tools/kvctl/backup/s3/aws_credentials.h"
 
 namespace quorate::kvctl {
 namespace {
@@ -16,7 +17,15 @@ using Variables = std::map<std::string, std::string>;
 
 absl::StatusOr<S3Settings> SettingsWith(const std::string& url, Variables variables) {
   variables.insert({{"AWS_ACCESS_KEY_ID", "id"}, {"AWS_SECRET_ACCESS_KEY", "secret\n"}});
-  return S3SettingsOf(url, {}, [&](const char* name) { return variables[name]; });
+  return S3SettingsOf(url, {}, [variables](const char* name) mutable { return variables[name]; });
+}
+
+absl::StatusOr<S3Keys> KeysOf(absl::StatusOr<S3Settings> settings) {
+  if (!settings.ok()) {
+    return settings.status();
+  }
+  AwsConnection unused(LoadLibcurl().value(), &*settings);
+  return AwsCredentials(&*settings, &unused).Get();
 }
 
 // The example "Get Bucket (List Objects)" of the Amazon S3 API Reference.
@@ -24,21 +33,26 @@ TEST(S3Test, SignsAsTheReferenceDoes) {
   const S3Request list{.method = "GET",
                        .host = "examplebucket.s3.amazonaws.com",
                        .path = "/",
-                       .query = {{"prefix", "J"}, {"max-keys", "2"}}};
+                       .query = {{"prefix", "J"}, {"max-keys", "2"}},
+                       .region = "us-east-1"};
   const S3Keys keys{.key_id = "AKIAIOSFODNN7EXAMPLE",
                     .secret = "wJalrXUtnFEMI/K7MDENG/bPxRfiCYEXAMPLEKEY"};
   EXPECT_THAT(
-      SignedHeaders(list, keys, "us-east-1", TimeOfText("2013-05-24T00:00:00Z")).back(),
+      SignedHeaders(list, keys, TimeOfText("2013-05-24T00:00:00Z")).back(),
       ::testing::EndsWith("=34b48302e7b5fa45bde8084f4b7868a86f0a534bc59db6670ed5711ef69dc6f7"));
 }
 
 TEST(S3Test, TakesServerAndKeysFromTheVariables) {
   const S3Settings amazon =
       SettingsWith("s3://b/x/y", {{"AWS_DEFAULT_REGION", "eu-west-1"}}).value();
-  EXPECT_EQ(amazon.host, "s3.eu-west-1.amazonaws.com");
+  EXPECT_EQ(AmazonEndpoint("s3", amazon.region).host, "s3.eu-west-1.amazonaws.com");
+  EXPECT_TRUE(amazon.bucket_in_host);
+  EXPECT_FALSE(SettingsWith("s3://a.b", {})->bucket_in_host);
   EXPECT_EQ(amazon.prefix, "x/y/");
-  EXPECT_EQ(amazon.keys.secret, "secret");
-  EXPECT_EQ(SettingsWith("s3://b", {{"AWS_ENDPOINT_URL", "http://store:9000/"}})->host,
+  EXPECT_EQ(KeysOf(amazon)->secret, "secret");
+  EXPECT_EQ(SettingsWith("s3://b", {{"AWS_ENDPOINT_URL", "http://store:9000/"}})
+                ->s3.value_or(HttpEndpoint())
+                .host,
             "store:9000");
 }
 
@@ -53,7 +67,7 @@ TEST(S3Test, RefusesWhatWouldChangeTheRequest) {
                                           {"AWS_REGION", "x/y"},
                                           {"AWS_SESSION_TOKEN", "a\r\nHost: b"},
                                           {"AWS_SECRET_ACCESS_KEY", ""}}) {
-    EXPECT_FALSE(SettingsWith("s3://b", {variable}).ok()) << variable.second;
+    EXPECT_FALSE(KeysOf(SettingsWith("s3://b", {variable})).ok()) << variable.second;
   }
 }
 
