@@ -37,6 +37,7 @@ exports their data.")
 set(CPACK_DEBIAN_CLI_PACKAGE_SHLIBDEPS ON)
 # kvctl loads libcurl at run time, which dpkg-shlibdeps cannot see. Debian 13 has the first name.
 set(CPACK_DEBIAN_CLI_PACKAGE_DEPENDS "libcurl4t64 | libcurl4, ca-certificates")
+set(CPACK_DEBIAN_CLI_PACKAGE_RECOMMENDS "age")
 
 set(CPACK_DEBIAN_DEV_PACKAGE_NAME libquorate-dev)
 set(CPACK_DEBIAN_DEV_PACKAGE_SECTION libdevel)

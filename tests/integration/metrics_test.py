@@ -147,6 +147,8 @@ class MetricsTest(cluster.ClusterTest):
             dashboard = json.load(file)
         panels = [panel for panel in dashboard["panels"] if panel["type"] != "row"]
         self.assertGreater(len(panels), 20)
+        for subject in ("transactions", "backup", "hints", "staleness"):
+            self.assertIn("quorate_" + subject, json.dumps(panels))
         self.assertEqual(len(dashboard["panels"]), len({p["id"] for p in dashboard["panels"]}))
         for panel in panels:
             self.assertTrue(panel["title"])

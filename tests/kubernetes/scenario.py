@@ -195,7 +195,9 @@ class Scenario:
         assert "either backup.url or backup.claim" in error_of(self.upgrade, "backup.schedule=@daily")
         self.api.call("POST", "persistentvolumeclaims", {"metadata": {"name": "backups"}, "spec": {
             "accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}})
-        self.upgrade("backup.schedule=@daily,backup.claim=backups")
+        self.upgrade("backup.schedule=@daily,backup.claim=backups,backup.serviceAccountAnnotations.role=backups")
+        job = run("kubectl", "get", "cronjob/db-backup", "-o", "yaml")
+        assert "serviceAccountName: db-backup" in job and "activeDeadlineSeconds: 82800" in job, job
         run("kubectl", "create", "job", "now", "--from=cronjob/db-backup")
         self.wait_for("job/now")
         self.upgrade("backup.schedule=")

@@ -153,6 +153,8 @@ def check_backup(one):
     url = os.path.join(PLACE, "backups")
     settings.update(BACKUP_URL=url, KVCTL_ENDPOINTS=one.nodes[0].address)
     unit = unpacked_text("lib/systemd/system/quorate-backup.service")
+    if "Restart=on-failure" not in unit:
+        fail("the backup unit gives up on a node that is still starting")
     for command in re.findall(r"^ExecStart=(.*)", unit, re.MULTILINE):
         words = shlex.split(string.Template(command).substitute(settings, BACKUP_ARGUMENTS=""))
         run(UNPACKED + words[0], *words[1:], env=settings)

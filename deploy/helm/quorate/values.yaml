@@ -51,6 +51,15 @@ backup:
   claim: ""
   # Each backup is followed by `kvctl backup prune --keep-for`, with these hours or days.
   keepFor: 14d
+  # Public keys of age, with commas. Empty means no encryption.
+  encryptTo: ""
+  # A backup that runs longer is stopped, so that it does not block the next ones.
+  deadlineSeconds: 82800
+  # If set, the backup and admin pods get the ServiceAccount RELEASE-backup with these annotations,
+  # for example eks.amazonaws.com/role-arn.
+  serviceAccountAnnotations: {}
+  # Or the name of a ServiceAccount that exists.
+  serviceAccount: ""
 
 nodeSelector: {}
 tolerations: []

@@ -64,6 +64,9 @@ metadata:
     app.kubernetes.io/component: {{ $component }}
 spec:
   {{- include "quorate.pod" . | nindent 2 }}
+  {{- if or $backup.serviceAccount $backup.serviceAccountAnnotations }}
+  serviceAccountName: {{ $backup.serviceAccount | default (print .Release.Name "-backup") | quote }}
+  {{- end }}
   restartPolicy: {{ eq $component "admin" | ternary "Always" "Never" }}
   containers:
     - name: kvctl
@@ -82,6 +85,9 @@ spec:
       env:
         - {name: RELEASE, value: {{ .Release.Name | quote }}}
         - {name: DOMAIN, value: {{ include "quorate.domain" . | quote }}}
+        {{- with $backup.encryptTo }}
+        - {name: KVCTL_ENCRYPT_TO, value: {{ quote . }}}
+        {{- end }}
         - {name: PODS, value: {{ .Values.replicas | quote }}}
         - {name: KVCTL_ENDPOINTS, value: {{ include "quorate.addresses" (list . 7400) | quote }}}
         {{- if .Values.tls.adminSecret }}

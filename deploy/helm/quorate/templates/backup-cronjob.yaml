@@ -5,7 +5,10 @@
 {{- end }}
 {{- $url := $backup.url | default (print "/backup/" .Release.Name) | replace "'" `'\''` | squote }}
 {{- $keep := required "set backup.keepFor, for example to 14d" $backup.keepFor }}
-{{- $script := printf "trap 'exit 143' TERM\nkvctl backup create %s &\nwait $! && kvctl backup prune %s --keep-for %s" $url $url $keep }}
+{{- /* An older kvctl would ignore the variable, but refuses the flag. */}}
+{{- $flags := empty $backup.encryptTo | ternary "" ` --encrypt-to "$KVCTL_ENCRYPT_TO"` }}
+{{- $script := printf "trap 'exit 143' TERM\nkvctl backup create %s%s &\nwait $!\ncode=$?\n" $url $flags }}
+{{- $script = printf "%scase $code in 0 | 12) kvctl backup prune %s --keep-for %s || exit ;; esac\nexit $code" $script $url $keep }}
 apiVersion: batch/v1
 kind: CronJob
 metadata:
@@ -18,6 +21,10 @@ spec:
   jobTemplate:
     spec:
       backoffLimit: 2
+      activeDeadlineSeconds: {{ $backup.deadlineSeconds | default 82800 | int64 }}
+      # An incomplete backup is not repeated.
+      podFailurePolicy:
+        rules: [{action: FailJob, onExitCodes: {operator: In, values: [12]}}]
       template:
         {{- include "quorate.kvctlPod" (list . "backup" $script) | nindent 8 }}
 {{- end }}
