@@ -76,7 +76,7 @@ class CatalogTest : public ::testing::Test {
   }
   // Returns the keyspaces with the days of their snapshots, and then the warnings; or the error.
   std::string Chosen(const Wanted& wanted, const std::string& target = "aa") {
-    const auto choice = ChooseSnapshots(*store_, wanted, target, Day(100));
+    const auto choice = ChooseSnapshots(*store_, wanted, target, [] { return Day(100); });
     if (!choice.ok()) {
       return choice.status().ToString();
     }

@@ -102,8 +102,9 @@ absl::StatusOr<Choice> ChooseFiles(ClusterLink* link, FileStore* store,
                                    const RestoreOptions& options) {
   Wanted wanted = WantedBy(options);
   absl::Status status = ContinueUnfinished(link, store, cluster, SourceSuffixOf(options), &wanted);
-  auto choice =
-      status.ok() ? ChooseSnapshots(*store, wanted, cluster.cluster_id(), link->WallNow()) : status;
+  auto choice = status.ok() ? ChooseSnapshots(*store, wanted, cluster.cluster_id(),
+                                              [link] { return link->WallNow(); })
+                            : status;
   if (!choice.ok()) {
     return choice;
   }

@@ -169,7 +169,8 @@ int RunRestore(Context& context, const RestoreFlags& flags) {
   }
   Wanted wanted = WantedBy(options);
   wanted.users = true;
-  const auto choice = ChooseSnapshots(*store, wanted, cluster->cluster_id(), link->WallNow());
+  const auto choice =
+      ChooseSnapshots(*store, wanted, cluster->cluster_id(), [link] { return link->WallNow(); });
   if (!choice.ok()) {
     return run.Fail(choice.status());
   }

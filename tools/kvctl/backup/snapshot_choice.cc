@@ -356,12 +356,14 @@ class Chooser {
 }  // namespace
 
 absl::StatusOr<Choice> ChooseSnapshots(FileStore& store, const Wanted& wanted,
-                                       const std::string& target_cluster, absl::Time now) {
+                                       const std::string& target_cluster,
+                                       absl::FunctionRef<absl::Time()> clock) {
   auto all = wanted.backup.empty() ? SummarizeBackups(store)
                                    : std::vector{SummaryAt(store, wanted.backup, wanted.at)};
   if (!all.ok()) {
     return all.status();
   }
+  const absl::Time now = clock();  // a `follow` may have gone on during the listing
   if (wanted.at != absl::InfiniteFuture() && wanted.at > now + kClockTolerance &&
       (!wanted.at_names_snapshot || all->empty() || all->front().time() < wanted.at)) {
     return absl::InvalidArgumentError(

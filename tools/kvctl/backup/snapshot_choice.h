@@ -29,10 +29,11 @@ struct Choice {
   bool has_other_clusters = false;  // and the user has named none
 };
 
-// Finds the newest copy of each keyspace, for a restore into `target_cluster`, whose time is `now`.
+// Finds the newest copy of each keyspace, for a restore into `target_cluster`, which has `clock`.
 // Fails with NOT_FOUND if there is none, and with INVALID_ARGUMENT if the user must decide.
 absl::StatusOr<Choice> ChooseSnapshots(FileStore& store, const Wanted& wanted,
-                                       const std::string& target_cluster, absl::Time now);
+                                       const std::string& target_cluster,
+                                       absl::FunctionRef<absl::Time()> clock);
 
 }  // namespace quorate::kvctl
 
