@@ -79,22 +79,28 @@ TEST(FullDiskInTheBackgroundTest, AFlushStopsTheStoreAndACompactionDoesNot) {
   {
     const auto store = LogStore::Open(options).value();
     const auto log = OpenLogOf(*store).value();
-    ASSERT_TRUE(WriteEntry(*store, 1).ok() && store->rocks()->Flush({}).ok());
+    for (int file = 0; file < 2; ++file) {
+      ASSERT_TRUE(WriteEntry(*store, 1).ok() && store->rocks()->Flush({}).ok());
+    }
     disk->SetSpace(200);
-    rocksdb::ColumnFamilyMetaData files;
-    store->rocks()->GetColumnFamilyMetaData(&files);
-    EXPECT_TRUE(
-        store->rocks()->CompactFiles({}, {files.levels[0].files.at(0).name}, 1).IsNoSpace());
+    EXPECT_TRUE(store->rocks()->CompactRange({}, nullptr, nullptr).IsNoSpace());
     disk->SetSpace(FaultyFileSystem::kEndless);
-    LogAppend blob = EntryAppend(2);
+    // RocksDB would remember the error, and fail the next write that has to wait for a compaction.
+    ASSERT_TRUE(store->rocks()
+                    ->SetOptions({{"level0_file_num_compaction_trigger", "2"},
+                                  {"level0_slowdown_writes_trigger", "2"},
+                                  {"level0_stop_writes_trigger", "2"}})
+                    .ok());
+    ASSERT_EQ(WriteEntry(*store, 2), absl::OkStatus());
+    LogAppend blob = EntryAppend(3);
     blob.entries[0].payload = std::make_shared<const std::string>(1 << 20, 'v');
     ASSERT_EQ(store->Append({&blob, 1}), absl::OkStatus());
     disk->SetSpace(200);
     EXPECT_THAT(store->rocks()->Flush({}).ToString(), ::testing::HasSubstr("o space"));
     disk->SetSpace(FaultyFileSystem::kEndless);
-    EXPECT_FALSE(WriteEntry(*store, 3).ok());
+    EXPECT_FALSE(WriteEntry(*store, 4).ok());
   }
-  EXPECT_EQ(OpenLogOf(*LogStore::Open(options).value()).value()->LastIndex(), raft::LogIndex(2));
+  EXPECT_EQ(OpenLogOf(*LogStore::Open(options).value()).value()->LastIndex(), raft::LogIndex(3));
 }
 
 // Who were told that the store is damaged would throw a sound folder away.

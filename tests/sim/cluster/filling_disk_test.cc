@@ -99,6 +99,7 @@ TEST_P(FillingDiskTest, EndingABackupFreesItsChanges) {
   for (size_t written = 0; overwrite(); written += kValueBytes) {
     ASSERT_LT(written, kDiskBytes);
   }
+  scheduler_.RunFor(20 * kSecond);  // a change of leader would drop the changes too
   job.set_end(true);
   ASSERT_TRUE(Send(job).ok());
   scheduler_.RunFor(15 * kSecond);
