@@ -19,6 +19,7 @@ constexpr char kServedOther[] = "served-other";
 constexpr char kServedQuorum[] = "served-quorum";
 constexpr char kServedSloppy[] = "served-sloppy";
 constexpr char kOverloaded[] = "overloaded";
+constexpr size_t kOverloadValueBytes = 8000;
 constexpr uint32_t kProbingClients = 6;
 constexpr uint64_t kProbedKeys = 8;
 constexpr Duration kProbePause = std::chrono::milliseconds(50);
@@ -297,7 +298,11 @@ void AvailabilityWorkload::Flood(const SharedProbe& probe) {
 }
 
 void AvailabilityWorkload::Overload(const SharedProbe& probe) {
-  if (probe->key % 2 != 0 || counts_["overloads"]++ > 0) {
+  // Real nodes put no such values in chunks. A backup releases all chunks at once, and at this byte
+  // cost the few megabytes that are admitted would block a worker for seconds.
+  const bool is_chunked =
+      context_.cluster->replication().chunks.whole_bytes_max < kOverloadValueBytes;
+  if (probe->key % 2 != 0 || is_chunked || counts_["overloads"]++ > 0) {
     return End(probe, absl::OkStatus());
   }
   context_.cluster->SetByteCost(std::chrono::microseconds(1));  // 125 such puts a second
@@ -311,9 +316,9 @@ void AvailabilityWorkload::SendOverload(const SharedProbe& probe, int rounds_lef
   }
   for (uint64_t key = 0; key < kProbedKeys; ++key) {
     ++open_;
-    clients_[probe->user]->core().Put(kOverloaded, ProbedKey(key), std::string(8000, 'v'),
-                                      {.timeout = std::chrono::seconds(1)},
-                                      [this](const auto& /*result*/) { --open_; });
+    clients_[probe->user]->core().Put(
+        kOverloaded, ProbedKey(key), std::string(kOverloadValueBytes, 'v'),
+        {.timeout = std::chrono::seconds(1)}, [this](const auto& /*result*/) { --open_; });
   }
   context_.scheduler->After(std::chrono::milliseconds(20), "overload", kNoNode,
                             [this, probe, rounds_left] { SendOverload(probe, rounds_left - 1); });
