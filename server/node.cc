@@ -200,6 +200,7 @@ void Node::ComposeWatches() {
                                                            .messenger = parts.messenger.get(),
                                                            .view = &parts.view,
                                                            .liveness = parts.liveness.get(),
+                                                           .space = parts.space.get(),
                                                            .nonce = parts.identity.nonce},
                                             options_.watches);
   parts.watch = std::make_unique<NodeWatchService>(&parts.context, parts.watches.get());

@@ -17,6 +17,9 @@ using internal::v1::WatchCursor;
 
 // How often a polled replica proves that it is up to date, and the timeout of each proof.
 constexpr Duration kProofInterval = std::chrono::seconds(2);
+// On an exhausted disk, a replica that is behind will not catch up, so its watches should leave
+// soon.
+constexpr Duration kExhaustedProofInterval = std::chrono::milliseconds(500);
 constexpr Duration kKeysReadingMax = std::chrono::milliseconds(100);
 constexpr uint64_t kKeysInPageMax = 1024;
 // Limits the reads of kept changes at a time, so that they leave most readers to gets.
@@ -95,6 +98,14 @@ void ChangeServer::Step(OwnedPoll poll) {
 
 // ---- Proofs.
 
+bool ChangeServer::IsDiskExhausted() const {
+  return parts_.space != nullptr && parts_.space->state().level == DiskLevel::kExhausted;
+}
+
+Duration ChangeServer::ProofInterval() const {
+  return IsDiskExhausted() ? kExhaustedProofInterval : kProofInterval;
+}
+
 void ChangeServer::AwaitProof(OwnedPoll poll) {
   const GroupId group = GroupOfPoll(*poll);
   Partition& partition = partitions_.at(group);
@@ -108,7 +119,7 @@ void ChangeServer::Prove(GroupId group, Partition* partition) {
   }
   partition->proving = std::exchange(partition->to_prove, {});
   parts_.reader->GetBounded(
-      group, "", Duration::zero(), {.deadline = parts_.clock->Now() + kProofInterval},
+      group, "", Duration::zero(), {.deadline = parts_.clock->Now() + ProofInterval()},
       [this, loop = parts_.loop, group](const absl::StatusOr<ReplicaRead>& read) {
         loop.Post([this, group, proof = read.status()] { OnProof(group, proof); });
       });
@@ -121,18 +132,27 @@ void ChangeServer::OnProof(GroupId group, const absl::Status& proof) {
   Partition& partition = partitions_.at(group);
   std::vector<OwnedPoll> polls = std::exchange(partition.proving, {});
   partition.asking = false;
-  partition.next_proof = proof.ok() ? now + kProofInterval : now;
+  partition.next_proof = proof.ok() ? now + ProofInterval() : now;
   const MonotonicTime since = partition.failing_since.value_or(now);
   partition.failing_since = proof.ok() ? std::nullopt : std::optional(since);
-  partition.doubted = !proof.ok() && now - since >= kWatchGracePeriod;
+  partition.doubted = !proof.ok() && (now - since >= kWatchGracePeriod || IsDiskExhausted());
   if (partition.doubted) {
     for (OwnedPoll& poll : partition.waiting.TakeIf([](const ChangePoll&) { return true; })) {
       polls.push_back(std::move(poll));
     }
   }
+  // If no changes are kept, a refused watcher would wait for this replica before it is reset.
+  const bool gives_up =
+      IsDiskExhausted() && !parts_.feed->HeadOf(group).value_or(FeedHead()).history_after;
   for (OwnedPoll& poll : polls) {
     poll->proven = proof.ok();
-    proof.ok() ? Step(std::move(poll)) : Refuse(std::move(poll), kUnproven);
+    if (proof.ok()) {
+      Step(std::move(poll));
+    } else if (gives_up && poll->request.cursor().phase() == WatchCursor::PHASE_CHANGES) {
+      Answer(std::move(poll), EndedAs(ChangesResponse::RESULT_GAP));
+    } else {
+      Refuse(std::move(poll), kUnproven);
+    }
   }
   if (!partition.to_prove.empty()) {
     Prove(group, &partition);

@@ -11,6 +11,7 @@
 
 #include "absl/status/statusor.h"
 #include "server/replication/change_feed.h"
+#include "server/storage/disk_space.h"
 #include "server/watch/waiting_polls.h"
 #include "server/watch/watch_limits.h"
 #include "server/watch/watch_loop.h"
@@ -37,6 +38,7 @@ class ChangeServer {
     const DataStore* data;
     ReplicaHost* host;
     ReplicaReader* reader;
+    const DiskSpace* space;  // may be null
   };
   ChangeServer(Parts parts, const WatchLimits& limits);
 
@@ -76,6 +78,9 @@ class ChangeServer {
   void Refuse(OwnedPoll poll, std::string_view why);
   void OnFeedAdvanced();
   void Tick();
+  // Returns whether the replicas here may be dropping new entries for lack of space.
+  [[nodiscard]] bool IsDiskExhausted() const;
+  [[nodiscard]] Duration ProofInterval() const;
 
   const Parts parts_;
   const WatchLimits limits_;

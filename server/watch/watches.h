@@ -27,6 +27,7 @@ class Watches {
     PeerMessenger* messenger;
     const PublishedView* view;
     const Liveness* liveness;
+    const DiskSpace* space = nullptr;
     uint64_t nonce;  // identifies this run of the node
   };
   Watches(const Runtime& runtime, const Parts& parts, const WatchLimits& limits);

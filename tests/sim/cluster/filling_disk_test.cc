@@ -6,6 +6,7 @@
 #include "proto/error_detail.h"
 #include "tests/sim/cluster/operated_nodes.h"
 #include "tests/sim/cluster/sim_backup.h"
+#include "tests/sim/workloads/sim_watcher.h"
 #include "tools/kvctl/backup/backup_writer.h"
 #include "tools/kvctl/backup/restore.h"
 
@@ -120,6 +121,33 @@ TEST_P(FillingDiskTest, ABackupNamesExhaustedDisks) {
         kvctl::BackupWriter(&link, &store, {.names = {"config"}}).Save().status().ToString(),
         ::testing::HasSubstr("disk"));
   });
+}
+
+TEST_P(FillingDiskTest, AWatchSoonLeavesAnExhaustedReplica) {
+  std::string seen;
+  const auto note = [&seen](SeenMessage* message) {
+    for (const client::WatchEvent& event : message->events) {
+      seen = event.key == "k" ? event.value : seen;
+    }
+  };
+  SimWatcher watcher({.scheduler = &scheduler_,
+                      .network = &network_,
+                      .cluster = &cluster_,
+                      .keyspace = "config",
+                      .address = "watcher",
+                      .on_message = note},
+                     {.range = {.prefix = "k"}});
+  watcher.Open();
+  for (uint32_t machine = 1; machine <= 3; ++machine) {
+    scheduler_.RunFor(5 * kSecond);
+    Disk(machine).LeaveFree(700 << 10);
+    scheduler_.RunFor(2 * kSecond);
+    ASSERT_TRUE(Write("config", "k", std::to_string(machine)).ok());
+    EXPECT_TRUE(
+        scheduler_.RunUntilTrue([&] { return seen == std::to_string(machine); }, 3 * kSecond))
+        << machine;
+    Disk(machine).LeaveFree(std::nullopt);
+  }
 }
 
 TEST_P(FillingDiskTest, DeletesMakeRoom) {
