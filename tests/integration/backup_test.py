@@ -250,6 +250,8 @@ class BackupTest(ClusterTest):
         second = cluster.run(plain + self.cluster.kvctl_command("backup", "create", self.store))
         self.assertIn("Permission denied", second.errors)
         self.assertGreater(second.json()["backup"], first)
+        verified = cluster.run(plain + self.cluster.kvctl_command("backup", "verify", self.store))
+        self.assertEqual(verified.code, cluster.CANNOT_SERVE, verified)
         restored = cluster.run(
             plain + ahead + self.cluster.kvctl_command("restore", self.store, "--as", "copy", "--at", "now"))
         self.assertRegex(restored.errors, second.json()["backup"] + r" of this cluster .* [+-]\d{4} ")

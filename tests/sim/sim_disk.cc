@@ -333,8 +333,8 @@ DiskError SimDisk::Append(uint64_t life, const std::string& path, Inode& file,
   // Counting the files is not worth it until that much has been written at all.
   if (size_ != 0 && foreign_bytes_ + (2 * counts_.bytes_written) + bytes.size() > size_ &&
       bytes.size() > FreeBytes()) {
-    const bool is_news = scheduler_->Now() - squeezed_at_ < std::chrono::seconds(1);
-    counts_.writes_without_space += is_news && path.ends_with(".sst") ? 0 : 1;
+    const bool has_just_shrunk = scheduler_->Now() - squeezed_at_ < std::chrono::seconds(1);
+    counts_.writes_without_space += has_just_shrunk && path.ends_with(".sst") ? 0 : 1;
     return DiskError::kNoSpace;
   }
   ++counts_.writes;

@@ -100,7 +100,7 @@ void Group::UpdateSpec(ReplicaSpec spec) {
     publisher_.PublishLease(spec, std::nullopt);
   }
   spec_ = std::move(spec);
-  agings_since_changes_ = spec_.changes_ms == 0 ? agings_since_changes_ : 0;
+  cleanup_entries_ = spec_.changes_ms == 0 ? cleanup_entries_ : 0;
   membership_.OnNewSpec();
   leadership_.OnNewSpec();
   if (MustStayAwake()) {

@@ -178,7 +178,7 @@ class Group : public std::enable_shared_from_this<Group> {
   std::optional<raft::LogIndex> fence_index_;
   int ticks_ = 0;
   MonotonicTime leader_heard_;
-  int agings_since_changes_ = 0;  // entries of AgeChangesIfSpaceIsShort since changes were kept
+  int cleanup_entries_ = 0;  // entries of AgeChangesIfSpaceIsShort since changes were kept
 
   CommandTimes times_;
   ExpiryPace expiry_;

@@ -70,18 +70,18 @@ void Group::OnImpairedChanged(MonotonicTime now) {
 // Replicas drop old changes when they apply an entry, and full disks may let no write in.
 void Group::AgeChangesIfSpaceIsShort(MonotonicTime now) {
   const std::chrono::milliseconds idle_max(std::max<uint64_t>(5000, spec_.changes_ms / 8));
-  constexpr int kAgingsSinceChangesMax = 3;  // a follower may hear late that none are kept
+  constexpr int kCleanupEntriesMax = 3;  // a follower may hear late that none are kept
   const auto is_short = [this](const auto& member) {
     return ImpairmentOf(*impaired_, member.second).disk.level != DiskLevel::kHasRoom;
   };
   if (impaired_->empty() || !IsLeader() || spec_.group.IsZero() || spec_.owner ||
       pause_.HoldsWrites() || context_->feature_level < kExpiryFrom ||
-      now < times_.last_at() + idle_max || agings_since_changes_ == kAgingsSinceChangesMax ||
+      now < times_.last_at() + idle_max || cleanup_entries_ == kCleanupEntriesMax ||
       std::ranges::none_of(spec_.members, is_short) || IsExhausted(self_node_) ||
       WhyNoMajorityBelow(DiskLevel::kExhausted, 0)) {
     return;
   }
-  agings_since_changes_ += ProposeExpire(0, now).ok() && spec_.changes_ms == 0 ? 1 : 0;
+  cleanup_entries_ += ProposeExpire(0, now).ok() && spec_.changes_ms == 0 ? 1 : 0;
 }
 
 bool Group::IsExhausted(NodeId node) const {

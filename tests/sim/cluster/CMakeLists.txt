@@ -27,7 +27,7 @@ quorate_test(sim_cluster_test
 
 quorate_test(sim_backup_test
   LABELS sim-fast
-  SOURCES backup_faults_test.cc backup_test.cc ${QUORATE_SIM_MAIN}
+  SOURCES backup_faults_test.cc backup_follow_test.cc backup_test.cc ${QUORATE_SIM_MAIN}
   DEPENDS quorate_kvctl quorate_sim_cluster)
 
 quorate_test(sim_repartition_test

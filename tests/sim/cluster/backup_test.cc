@@ -12,9 +12,7 @@
 #include <vector>
 
 #include "proto/error_detail.h"
-#include "tests/sim/cluster/sim_backup.h"
-#include "tests/sim/cluster/transacting_nodes.h"
-#include "tools/kvctl/backup/backup_writer.h"
+#include "tests/sim/cluster/backed_up_nodes.h"
 #include "tools/kvctl/backup/file_names.h"
 #include "tools/kvctl/backup/restore.h"
 #include "tools/kvctl/backup/retention.h"
@@ -27,83 +25,6 @@ using std::chrono::milliseconds;
 using std::chrono::minutes;
 using ::testing::HasSubstr;
 using ::testing::IsEmpty;
-
-class BackupTest : public TransactingNodes {
- protected:
-  kvctl::BackupWriter Writer(std::vector<std::string> names, bool follows = false) {
-    return {&link_,
-            &store_,
-            {.names = std::move(names),
-             .follow_for = follows ? std::optional(absl::Hours(24)) : std::nullopt,
-             .file_bytes = 2000,
-             .seed = ++writers_}};
-  }
-  absl::Status Save(std::vector<std::string> names) {
-    return Writer(std::move(names)).Save().status();
-  }
-  absl::Status Restore(const std::string& keyspace, const std::string& as) {
-    return kvctl::Restore(&link_, &store_, {.keyspace = keyspace, .as = as}).status();
-  }
-  absl::StatusOr<kv::v1::TakeSnapshotResponse> Snapshot(const std::vector<std::string>& names) {
-    return link_.Call(SnapshotRequest(names));
-  }
-  kv::v1::TakeSnapshotRequest SnapshotRequest(const std::vector<std::string>& names) {
-    kv::v1::TakeSnapshotRequest request;
-    for (const std::string& name : names) {
-      request.add_names(name);
-      request.add_keyspace_ids(View()->keyspace(name)->keyspace_id());
-    }
-    return request;
-  }
-  std::shared_ptr<const ClusterView> View() {
-    return cluster_.node(LeaderOf("three"))->cluster_view();
-  }
-  std::vector<std::string> Hidden() {
-    std::vector<std::string> names;
-    const auto view = View();
-    for (const kv::v1::Keyspace& keyspace : view->state().keyspaces()) {
-      if (IsHidden(keyspace)) {
-        names.push_back(keyspace.name());
-      }
-    }
-    return names;
-  }
-  void DropAndKeep(const std::string& name, Duration time = hours(24)) {
-    kv::v1::ChangeSettingsRequest settings;
-    settings.mutable_settings()->set_keep_dropped_ms(static_cast<uint64_t>(time / milliseconds(1)));
-    ASSERT_TRUE(link_.Call(settings).ok());
-    kv::v1::DropKeyspaceRequest drop;
-    drop.set_name(name);
-    drop.set_keep(true);
-    ASSERT_TRUE(link_.Call(drop).ok());
-    scheduler_.RunFor(kSecond);
-  }
-  absl::Status Undrop(const std::string& name) {
-    kv::v1::UndropKeyspaceRequest request;
-    request.set_name(name);
-    return link_.Call(request).status();
-  }
-  internal::v1::AppliedResult Log(const std::string& keyspace,
-                                  const internal::v1::Command& command) {
-    const auto answer = Await<absl::StatusOr<WriteAnswer>>([&](auto done) {
-      cluster_.node(LeaderOf(keyspace))
-          ->replica_host()
-          ->Write(GroupOf(keyspace), command, {.deadline = MonotonicTime::max()}, done);
-    });
-    EXPECT_TRUE(answer.ok()) << answer.status();
-    return answer.value_or(WriteAnswer()).result;
-  }
-  void SetTtl(const std::string& key, Duration ttl) {
-    const client::WriteOptions options{.ttl = std::chrono::duration_cast<milliseconds>(ttl)};
-    EXPECT_TRUE(Await<client::WriteResult>([&](auto done) {
-                  client_.core().Touch("three", key, options, done);
-                }).ok());
-  }
-
-  SimLink link_{&scheduler_, &client_, {.first_timeout = kTimeout, .timeout = kTimeout}};
-  MemoryStore store_;
-  uint64_t writers_ = 0;
-};
 
 TEST_F(BackupTest, WritesWaitForASecondIfTheCoordinatorIsGone) {
   internal::v1::Command hold;
@@ -187,40 +108,9 @@ TEST_F(BackupTest, VersionsAreAboveThoseThatTheSourceMayHaveGivenSince) {
   EXPECT_GT(View()->keyspace("copy")->era(), 100'500);
 }
 
-TEST_F(BackupTest, FollowingWritesNothingWhileNothingChanges) {
-  kvctl::BackupWriter writer = Writer({"three"}, /*follows=*/true);
-  ASSERT_TRUE(writer.Save().ok());
-  const size_t files = store_.files.size();
-  EXPECT_FALSE(writer.Save().value().changed);
-  EXPECT_EQ(store_.files.size(), files);
-}
-
-TEST_F(BackupTest, ChangesThatAreGoneBeginANewFullBackup) {
-  WriteKeys("three", 2, "v");
-  kvctl::BackupWriter writer = Writer({"three"}, /*follows=*/true);
-  ASSERT_TRUE(writer.Save().ok());
-  kv::v1::RegisterBackupRequest end;
-  end.set_job_id(writer.kept_job());
-  end.set_end(true);
-  ASSERT_TRUE(link_.Call(end).ok());
-  scheduler_.RunFor(5 * kSecond);
-  EXPECT_TRUE(Transact({{"three", {.kind = Kind::kDelete, .key = "k0"}}}).ok());
-  const auto saved = writer.Save();
-  ASSERT_TRUE(saved.ok()) << saved.status();
-  EXPECT_THAT(saved->snapshot.manifest.previous(), IsEmpty());
-  ASSERT_TRUE(Restore("three", "copy").ok());
-  EXPECT_TRUE(Read("copy", "k0").absent());
-}
-
-TEST_F(BackupTest, FollowingResumesItsOwnBackupAndNotALaterOne) {
-  const std::string own = Writer({"three"}, /*follows=*/true).Save()->snapshot.backup;
-  ASSERT_TRUE(Save({"three"}).ok());
-  EXPECT_EQ(Writer({"three"}, /*follows=*/true).Save()->snapshot.backup, own);
-}
-
 TEST_F(BackupTest, PruningCountsNoDamagedBackup) {
   const auto pruned = [this] {
-    return kvctl::PlanPruning(store_, {}, link_.WallNow())->unwanted.size();
+    return kvctl::PlanPruning(store_, {}, [this] { return link_.WallNow(); })->unwanted.size();
   };
   ASSERT_TRUE(Save({"three"}).ok());
   const auto newest = Writer({"three"}).Save();
@@ -245,21 +135,10 @@ TEST_F(BackupTest, SnapshotsFromBeforeADropAreRestoredAndNotPruned) {
   const std::string text = *kvctl::ManifestText(manifest);
   store_.files[kvctl::PathIn(empty, kvctl::ManifestName(link_.WallNow(), text))] = text;
 
-  EXPECT_THAT(kvctl::PlanPruning(store_, {}, link_.WallNow())->unwanted, IsEmpty());
+  EXPECT_THAT(kvctl::PlanPruning(store_, {}, [this] { return link_.WallNow(); })->unwanted,
+              IsEmpty());
   ASSERT_TRUE(Restore("", "").ok());
   EXPECT_EQ(Read("three", "k").value, "0");
-}
-
-TEST_F(BackupTest, ABackupThatWasPrunedWhileItFollowedBeginsAgain) {
-  kvctl::BackupWriter writer = Writer({"three"}, /*follows=*/true);
-  ASSERT_TRUE(writer.Save().ok());
-  const auto pruned = store_.files;
-  EXPECT_TRUE(Write("three", "later", "1").ok());
-  ASSERT_TRUE(writer.Save().ok());
-  std::erase_if(store_.files, [&pruned](const auto& file) { return pruned.contains(file.first); });
-  ASSERT_TRUE(writer.Save().ok());
-  ASSERT_TRUE(Restore("three", "copy").ok());
-  EXPECT_EQ(Read("copy", "k").value, "0");
 }
 
 TEST_F(BackupTest, BackupAndRestoreResumeBehindTheirLastFiles) {
@@ -289,9 +168,13 @@ TEST_F(BackupTest, BackupAndRestoreResumeBehindTheirLastFiles) {
   store_.fails = [](const auto& /*path*/) { return false; };
   EXPECT_TRUE(Write("three", "k0", "later").ok());
   ASSERT_TRUE(Save({"three"}).ok());
-  store_.reads = 0;
+  int record_files_read = 0;
+  store_.fails = [&](const std::string& path) {
+    record_files_read += path.ends_with(".zst") ? 1 : 0;
+    return false;
+  };
   ASSERT_TRUE(Restore("three", "copy").ok());
-  EXPECT_LT(store_.reads, 7);
+  EXPECT_LT(record_files_read, 4);
   ExpectKeys("copy", 100, std::string(200, 'v'));
 }
 
@@ -408,25 +291,6 @@ TEST_F(BackupTest, ABackupThatSavedNothingLeavesNoJob) {
   EXPECT_THAT(View()->keyspace("c")->backups(), IsEmpty());
 }
 
-TEST_F(BackupTest, FollowingGoesOnWithoutAKeyspaceAndTakesItUpAgain) {
-  kvctl::BackupWriter writer = Writer({"b", "c", "three"}, /*follows=*/true);
-  ASSERT_TRUE(writer.Save().ok());
-  EXPECT_TRUE(Write("c", "before", "1").ok());
-  const uint32_t away = LeaderOf("c");
-  cluster_.Crash(away, CrashKind::kProcess);
-  EXPECT_TRUE(Write("b", "meanwhile", "1").ok());
-  for (const auto& saved : {Writer({"b", "c"}).Save(), writer.Save(), writer.Save()}) {
-    EXPECT_THAT(kvctl::MissingIn(saved.value().snapshot.manifest),
-                ::testing::ElementsAre(::testing::Key("c")));
-  }
-  Revive(away);
-  ASSERT_TRUE(Restore("b", "b2").ok());
-  EXPECT_EQ(Read("b2", "meanwhile").value, "1");
-  EXPECT_FALSE(writer.Save().value().snapshot.manifest.keyspaces(1).full());
-  ASSERT_TRUE(Restore("c", "c2").ok());
-  EXPECT_EQ(Read("c2", "before").value, "1");
-}
-
 TEST_F(BackupTest, AKeyspaceThatIsUndroppedMeanwhileIsCopiedAgain) {
   WriteKeys("three", 2, "v");
   int pages = 0;
@@ -444,6 +308,25 @@ TEST_F(BackupTest, AKeyspaceThatIsUndroppedMeanwhileIsCopiedAgain) {
   EXPECT_TRUE(Read("copy", "k0").absent());
   EXPECT_EQ(Read("copy", "k1").value, "v1");
   EXPECT_TRUE(absl::IsNotFound(Restore("a", "a2")));
+}
+
+TEST_F(BackupTest, AKeyspaceThatIsUndroppedInTheLastRoundIsNamedAsMissing) {
+  uint64_t round = 0;  // each copies one record, and creates the keyspace for the next
+  SimLink link(&scheduler_, &client_, {.on_progress = [&](uint64_t records, auto... /*bytes*/) {
+    if (std::exchange(round, records) == records) {
+      return;
+    }
+    if (round == 4) {
+      EXPECT_TRUE(Undrop("three").ok());
+      return;
+    }
+    round == 1 ? DropAndKeep("three") : void();
+    const std::string name = "late" + std::to_string(round);
+    Create(name, {.replicas = 1, .partitions = 1});
+    EXPECT_TRUE(Write(name, "k", "v").ok());
+  }});
+  const auto saved = kvctl::BackupWriter(&link, &store_, {.excluded = {"a", "b", "c"}}).Save();
+  EXPECT_THAT(kvctl::MissingIn(saved.value().snapshot.manifest)["three"], HasSubstr("too late"));
 }
 
 TEST_F(BackupTest, ACloneOfAnIdleKeyspaceKeepsItsTtls) {

@@ -110,6 +110,27 @@ TEST_P(FillingDiskTest, EndingABackupFreesItsChanges) {
   EXPECT_TRUE(overwrite());
 }
 
+TEST_P(FillingDiskTest, TheEndOfACopyFreesItsChanges) {
+  kv::v1::RepartitionKeyspaceRequest copy;
+  copy.set_name(kExpiring);
+  copy.set_partitions(2);
+  ASSERT_TRUE(Send(copy).ok());
+  cluster_.Crash(3, CrashKind::kProcess);  // so that a quorum keyspace's copy cannot end
+  scheduler_.RunFor(5 * kSecond);
+  const std::string key(client::kKeyBytesMax, 'k');  // the changes of owners have no values
+  for (size_t written = 0; Write(kExpiring, key, "v").ok(); written += key.size()) {
+    ASSERT_LT(written, kDiskBytes);
+  }
+  scheduler_.RunFor(20 * kSecond);
+  ASSERT_LT(Disk(1).FreeBytes(), kDiskBytes / 2);
+  copy.clear_partitions();
+  copy.set_cancel(true);
+  ASSERT_TRUE(Send(copy).ok());
+  // Former raft partitions stay for ten minutes.
+  scheduler_.RunFor((GetParam() == client::Replication::kRaft ? 660 : 15) * kSecond);
+  EXPECT_GT(Disk(1).FreeBytes(), kDiskBytes * 8 / 10);
+}
+
 TEST_P(FillingDiskTest, ABackupNamesExhaustedDisks) {
   for (uint32_t machine = 1; machine <= 3; ++machine) {
     Disk(machine).LeaveFree(700 << 10);

@@ -31,7 +31,6 @@ class MemoryStore final : public kvctl::FileStore {
       return files.contains(path) ? absl::UnavailableError("the store fails")
                                   : absl::NotFoundError(path);
     }
-    ++reads;
     return files[path];
   }
   absl::StatusOr<std::set<std::string>> ListFolders() override {
@@ -62,7 +61,6 @@ class MemoryStore final : public kvctl::FileStore {
   std::map<std::string, std::string> files;
   std::function<bool(const std::string& path)> fails = [](const auto& /*path*/) { return false; };
   size_t written_bytes = 0;
-  size_t reads = 0;
 };
 
 // Runs the simulation while the backup waits.

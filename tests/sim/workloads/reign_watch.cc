@@ -79,9 +79,8 @@ void ReignWatch::Note(uint64_t group, uint32_t machine, Replica shown, Duration 
                             ? shown.last > known.last + 1
                             : shown.last != known.last || shown.last_term != known.last_term ||
                                   shown.persisted != known.persisted;
-  shown.appended_at = appended || known.stalled || shown.life != known.life
-                          ? now + cluster_->scheduler().taken()
-                          : known.appended_at;
+  shown.appended_at =
+      appended || known.stalled || shown.life != known.life ? now : known.appended_at;
   known = shown;
   if (!shown.leads) {
     return;

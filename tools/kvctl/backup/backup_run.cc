@@ -11,6 +11,7 @@
 #include "absl/time/clock.h"
 #include "common/text_parsing.h"
 #include "fmt/format.h"
+#include "tools/kvctl/backup/encryption.h"
 #include "tools/kvctl/backup/file_names.h"
 #include "tools/kvctl/backup/s3/s3_store.h"
 #include "tools/kvctl/cli/byte_argument.h"
@@ -43,7 +44,7 @@ Option& AddRetentionFlags(Command& command, RetentionFlags& flags) {
 void AddIdentityFlag(Command& command, std::string* identity) {
   // The file is read only once, since it may be a pipe.
   const Option::Parse read = [identity](const std::string& path) -> std::string {
-    if (path.find("AGE-SECRET-KEY-") != std::string::npos) {
+    if (HasSecretKey(path)) {
       return "name the key's file, not the key";
     }
     const auto text = ReadByteArgument(path == "-" ? path : "@" + path, Encoding::kText);
@@ -103,6 +104,7 @@ FileStore* BackupRun::OpenStore(const StoreFlags& flags) {
     context_.FailUsage("URL is a directory, or s3://BUCKET/PREFIX; --s3-endpoint names the server");
   } else {
     store_ = OpenDirectory(flags.url);
+    is_directory_ = true;
   }
   return store_.get();
 }
@@ -126,8 +128,8 @@ ClusterLink* BackupRun::Connect(uint64_t bytes_per_second, Duration default_time
 
 absl::Status BackupRun::Prune(const Retention& retention, bool dry_run,
                               absl::FunctionRef<void(const Backup&)> on_backup) {
-  const auto plan =
-      PlanPruning(*store_, retention, link_ == nullptr ? absl::Now() : link_->WallNow());
+  const auto plan = PlanPruning(
+      *store_, retention, [this] { return link_ == nullptr ? absl::Now() : link_->WallNow(); });
   if (!plan.ok()) {
     return plan.status();
   }
@@ -156,13 +158,12 @@ int BackupRun::ExitFor(const Missing& missing, std::string_view subject) {
     return kExitDone;
   }
   std::fflush(stdout);
-  PrintError(context_.json(),
-             {.command = context_.command(),
-              .code = kExitIncomplete,
-              .reason = "incomplete",
-              .outcome = "done",
-              .message = fmt::format("{} lacks {}", subject, MissingText(missing))});
-  return kExitIncomplete;
+  return context_.FailWith({.command = context_.command(),
+                            .code = kExitIncomplete,
+                            .reason = "incomplete",
+                            .outcome = "done",
+                            .message = fmt::format("{} lacks {}", subject, MissingText(missing))},
+                           /*is_of_call=*/false);
 }
 
 void BackupRun::Notify(std::string_view state, std::string_view text) {
@@ -187,22 +188,25 @@ int BackupRun::Fail(const absl::Status& error) {
     return context_.Fail(*result);
   }
   const std::string message(error.message());
-  switch (error.code()) {
+  // All errors of a directory have one exit code.
+  switch (is_directory_ && absl::IsPermissionDenied(error) ? absl::StatusCode::kUnavailable
+                                                           : error.code()) {
     case absl::StatusCode::kInvalidArgument:
       return context_.FailUsage(message);
     case absl::StatusCode::kNotFound:
       return context_.FailAs(kExitNotFound, "not-found", message);
+    case absl::StatusCode::kUnauthenticated:
     case absl::StatusCode::kPermissionDenied:
       return context_.FailAs(kExitNotAuthorised, ReasonName(client::Reason::kNotAuthorised),
                              message);
     case absl::StatusCode::kAborted:
     case absl::StatusCode::kUnavailable:
-      PrintError(context_.json(), {.command = context_.command(),
-                                   .code = kExitCannotServe,
-                                   .reason = ReasonName(client::Reason::kCannotServe),
-                                   .message = message,
-                                   .is_of_cluster = absl::IsAborted(error)});
-      return kExitCannotServe;
+      return context_.FailWith({.command = context_.command(),
+                                .code = kExitCannotServe,
+                                .reason = ReasonName(client::Reason::kCannotServe),
+                                .message = message,
+                                .is_of_cluster = absl::IsAborted(error)},
+                               /*is_of_call=*/false);
     case absl::StatusCode::kDataLoss:
       return context_.FailAs(kExitRefused, ReasonName(client::Reason::kCorrupt), message);
     default:

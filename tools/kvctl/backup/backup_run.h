@@ -73,6 +73,7 @@ class BackupRun {
   Progress progress_;
   uint64_t records_shown_ = 0;
   std::unique_ptr<FileStore> store_;
+  bool is_directory_ = false;
   std::unique_ptr<ClusterLink> link_;
 };
 

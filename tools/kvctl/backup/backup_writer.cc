@@ -22,8 +22,6 @@ constexpr Duration kReportEvery = std::chrono::seconds(50);
 constexpr Duration kProgressIntervalMin = std::chrono::seconds(1);
 // Other jobs may have begun backups at the same URL since.
 constexpr int kResumableBackupsMax = 8;
-// A restore holds the listing of one backup in memory.
-constexpr size_t kFollowedFilesMax = 250'000;
 
 uint64_t JobOf(const std::string& backup) { return RoutingHash(backup) | 1; }
 
@@ -56,9 +54,9 @@ absl::Status MustBeginAgain(const std::string& why) {
 
 BackupWriter::BackupWriter(ClusterLink* link, FileStore* store, Options options)
     : link_(link), store_(store), options_(std::move(options)), random_(options_.seed) {
-  AssignSorted(options_.names, blank_.mutable_names());
-  AssignSorted(options_.excluded, blank_.mutable_excluded());
-  AssignSorted(options_.recipients, blank_.mutable_recipients());
+  AssignSorted(options_.names, source_.mutable_names());
+  AssignSorted(options_.excluded, source_.mutable_excluded());
+  AssignSorted(options_.recipients, source_.mutable_recipients());
 }
 
 uint64_t BackupWriter::kept_job() const { return can_resume_ ? JobOf(backup_) : 0; }
@@ -83,7 +81,7 @@ void BackupWriter::OpenNew() {
   if (reader_) {
     reader_->Abandon();
   }
-  Open(BackupName(link_->WallNow(), static_cast<uint32_t>(random_.Next())), blank_);
+  Open(BackupName(link_->WallNow(), static_cast<uint32_t>(random_.Next())), source_);
 }
 
 absl::Status BackupWriter::Resume() {
@@ -92,8 +90,8 @@ absl::Status BackupWriter::Resume() {
   if (!backups.ok()) {
     return backups.status();
   }
-  blank_.set_cluster_id(cluster->cluster_id());
-  for (const std::string& name : blank_.excluded()) {
+  source_.set_cluster_id(cluster->cluster_id());
+  for (const std::string& name : source_.excluded()) {
     if (std::ranges::count(cluster->keyspaces(), name, &kv::v1::Keyspace::name) == 0) {
       link_->options().notify("not-found", "--exclude: no keyspace is named " + name);
     }
@@ -136,14 +134,15 @@ absl::StatusOr<bool> BackupWriter::TryResume(const std::string& backup,
   if (!state.ok()) {
     return state.status();
   }
-  if (is_newest && !last.empty() && state->cluster_id() != blank_.cluster_id()) {
+  if (is_newest && !last.empty() && state->cluster_id() != source_.cluster_id()) {
     link_->options().notify(
         "other-cluster",
         fmt::format("{} is of another cluster, and a restore of it may need --cluster {}",
                     store_->Locate(backup), ShortClusterId(state->cluster_id())));
   }
-  if (!HaveSameSource(*state, blank_) ||
-      !std::ranges::equal(state->recipients(), blank_.recipients()) ||
+  names_existed_ |= options_.follow_for && HaveSameSource(*state, source_);
+  if (!HaveSameSource(*state, source_) ||
+      !std::ranges::equal(state->recipients(), source_.recipients()) ||
       TimeOfText(state->time()) > link_->WallNow() + kClockTolerance) {
     return false;
   }
@@ -169,7 +168,8 @@ bool BackupWriter::IsFullBackupDue() const {
   const absl::Time now = link_->WallNow();
   return !state_.previous().empty() &&
          (!options_.follow_for || now - TimeInName(backup_) >= *options_.follow_for ||
-          files_ >= kFollowedFilesMax || TimeInName(state_.previous()) > now + kClockTolerance);
+          files_ >= options_.followed_files_max ||
+          TimeInName(state_.previous()) > now + kClockTolerance);
 }
 
 absl::StatusOr<BackupWriter::Saved> BackupWriter::Save() {
@@ -202,14 +202,10 @@ absl::StatusOr<BackupWriter::Saved> BackupWriter::Save() {
 }
 
 absl::StatusOr<BackupWriter::Saved> BackupWriter::SaveNext(ClusterReader::Tolerance tolerance) {
-  // Once it follows, a dropped keyspace must not end the backup of the others.
-  const auto check_names = [this] {
-    return has_saved_ ? absl::OkStatus() : reader_->CheckAllFound();
-  };
   absl::Status status = reader_->Begin(tolerance);
-  status = status.ok() ? check_names() : status;
+  status = status.ok() ? CheckNames() : status;
   status = status.ok() ? reader_->ReadSnapshot() : status;
-  status = status.ok() ? check_names() : status;
+  status = status.ok() ? CheckNames() : status;
   status = status.ok() ? ReadAccess() : status;
   status = status.ok() ? FlushFile() : status;
   status = status.ok() ? CheckFilesExist() : status;
@@ -242,8 +238,19 @@ absl::StatusOr<BackupWriter::Saved> BackupWriter::SaveNext(ClusterReader::Tolera
   saved.snapshot.manifest = state_;
   ReportSaved(saved.snapshot.manifest);
   ContinueAfter(saved.snapshot.name);
-  has_saved_ = true;
+  names_existed_ = true;
   return saved;
+}
+
+absl::Status BackupWriter::CheckNames() {
+  absl::Status found = reader_->CheckAllFound();
+  if (!names_existed_) {
+    return found;
+  }
+  if (!std::exchange(has_reported_drop_, !found.ok()) && !found.ok()) {
+    link_->options().notify("not-found", std::string(found.message()) + " any more");
+  }
+  return absl::OkStatus();
 }
 
 absl::Status BackupWriter::Add(const SavedKeyspace& keyspace, const kv::v1::RecordPage& page) {
@@ -336,17 +343,18 @@ absl::Status BackupWriter::ReadAccess() {
 }
 
 absl::Status BackupWriter::CheckFilesExist() {
-  // Pruning deletes the manifests first, so a later snapshot need not list the whole backup.
+  // Pruning deletes the manifests first, so a quick later snapshot need not list the whole backup.
   std::map<std::string, std::vector<std::string>> names_by_prefix;
-  if (state_.previous().empty()) {
+  if (!state_.previous().empty()) {
+    names_by_prefix = {{first_manifest_, {first_manifest_}},
+                       {state_.previous(), {state_.previous()}}};
+  }
+  if (state_.previous().empty() || progress_at_) {
     for (const SavedKeyspace& keyspace : state_.keyspaces()) {
       for (const SavedFile& file : keyspace.files()) {
         names_by_prefix[std::string(kRecordsPrefix)].push_back(file.name());
       }
     }
-  } else {
-    names_by_prefix = {{first_manifest_, {first_manifest_}},
-                       {state_.previous(), {state_.previous()}}};
   }
   for (const auto& [prefix, names] : names_by_prefix) {
     const auto files = store_->List(backup_, {.prefix = prefix});

@@ -24,6 +24,8 @@ class BackupWriter {
     std::optional<absl::Duration> follow_for{};
     // A file ends once its lines have this size. One more page keeps it below kFileBytesMax.
     size_t file_bytes = size_t{24} << 20;
+    // More files begin a new full backup, since a restore holds the listing of one in memory.
+    size_t followed_files_max = 250'000;
     uint64_t seed = 0;
   };
 
@@ -39,7 +41,7 @@ class BackupWriter {
   // it may be called again. ABORTED means that the cluster could not take the snapshot.
   absl::StatusOr<Saved> Save();
   // Returns the cluster, once it has answered, and the selection of keyspaces.
-  [[nodiscard]] const Manifest& source() const { return blank_; }
+  [[nodiscard]] const Manifest& source() const { return source_; }
   // Returns the job that a failed Save has left because the backup can be resumed, or 0.
   [[nodiscard]] uint64_t kept_job() const;
 
@@ -55,6 +57,8 @@ class BackupWriter {
   void Open(std::string backup, Manifest state);
   void OpenNew();
   absl::StatusOr<Saved> SaveNext(ClusterReader::Tolerance tolerance);
+  // Refuses a mistyped name. A keyspace that was dropped must not stop the backup of the others.
+  absl::Status CheckNames();
   absl::Status Add(const SavedKeyspace& keyspace, const kv::v1::RecordPage& page);
   absl::Status FlushFile();
   absl::Status SaveProgress();
@@ -70,7 +74,7 @@ class BackupWriter {
   ClusterLink* const link_;
   FileStore* const store_;
   const Options options_;
-  Manifest blank_;  // the state of a new backup
+  Manifest source_;  // the state of a new backup
   SeededRandom random_;
   std::string backup_;
   Manifest state_;
@@ -84,7 +88,8 @@ class BackupWriter {
   RecordFileWriter file_;
   uint64_t file_keyspace_ = 0;
   size_t bytes_since_progress_ = 0;
-  bool has_saved_ = false;
+  bool names_existed_ = false;  // this or an earlier run has found all named keyspaces
+  bool has_reported_drop_ = false;
   std::optional<MonotonicTime> reported_at_;
 };
 

@@ -70,7 +70,7 @@ class CatalogTest : public ::testing::Test {
   }
   std::vector<int64_t> Pruned(const Retention& retention, int today = 100) {
     std::vector<int64_t> days;
-    const PrunePlan plan = PlanPruning(*store_, retention, Day(today)).value();
+    const PrunePlan plan = PlanPruning(*store_, retention, [today] { return Day(today); }).value();
     std::ranges::transform(plan.unwanted, std::back_inserter(days), DayOf);
     return days;
   }
@@ -111,6 +111,17 @@ TEST_F(CatalogTest, PruningKeepsTheNewestAndWhatATimeNeeds) {
   EXPECT_THAT(Pruned(KeepDays(15), 100), ElementsAre(1)) << "the clock may be ahead";
   EXPECT_THAT(Pruned(KeepDays(20), 20), IsEmpty());
   EXPECT_THAT(Pruned({.keep = 9}, 101), ElementsAre(99)) << "it was abandoned";
+  EXPECT_THAT(Pruned({.keep = 9, .cluster = "a"}, 101), IsEmpty()) << "it may be another cluster's";
+}
+
+TEST_F(CatalogTest, ABackupThatLeftOutAKeyspaceIsNoCopyOfIt) {
+  Add({1, {"ab"}});
+  Add({2, {"a"}});
+  Add({3, {"aB"}});
+  EXPECT_THAT(Pruned({.keep = 2}), IsEmpty());
+  EXPECT_THAT(Pruned(KeepDays(1), 3), IsEmpty());
+  Add({4, {"a"}});
+  EXPECT_THAT(Pruned({}), ElementsAre(1, 2, 3)) << "it was dropped";
 }
 
 TEST_F(CatalogTest, ClustersAreToldApart) {

@@ -21,10 +21,6 @@ bool IsPublicKey(const std::string& text) {
          text.starts_with("ssh-ed25519 ") || text.starts_with("ssh-rsa ");
 }
 
-bool HasSecretKey(const std::string& text) {
-  return absl::StrContains(text, "AGE-SECRET-KEY-") || absl::StrContains(text, "PRIVATE KEY");
-}
-
 absl::StatusOr<std::string> RunAge(const std::vector<std::string>& command, std::string_view input,
                                    int inherited = -1) {
   auto output = RunFilter(command, input, FileStore::kFileBytesMax, inherited);
@@ -36,6 +32,10 @@ absl::StatusOr<std::string> RunAge(const std::vector<std::string>& command, std:
 }
 
 }  // namespace
+
+bool HasSecretKey(const std::string& text) {
+  return absl::StrContains(text, "AGE-SECRET-KEY-") || absl::StrContains(text, "PRIVATE KEY");
+}
 
 absl::StatusOr<std::vector<std::string>> RecipientsOf(const std::vector<std::string>& typed) {
   std::set<std::string> keys;
@@ -91,8 +91,8 @@ absl::StatusOr<std::string> Decrypt(std::string_view bytes, const std::string& i
       RunAge({"age", "--decrypt", fmt::format("--identity=/dev/fd/{}", file)}, bytes, file);
   close(file);
   if (absl::IsFailedPrecondition(plain.status())) {
-    return absl::PermissionDeniedError(fmt::format("that key does not decrypt the backup: {}",
-                                                   std::string(plain.status().message())));
+    return absl::UnauthenticatedError(fmt::format("that key does not decrypt the backup: {}",
+                                                  std::string(plain.status().message())));
   }
   return plain;
 }

@@ -46,6 +46,7 @@ class Pruner {
     return is_replaced;
   }
 
+  // `is_meant` gets null if nothing tells whose backup it is.
   bool IsAbandoned(const std::string& backup, absl::Time now, const auto& is_meant) {
     if (now - TimeInName(backup) <= kAbandonedAfter) {
       return false;
@@ -54,8 +55,9 @@ class Pruner {
     if (absl::IsPermissionDenied(progress.status())) {
       return false;
     }
-    return !Check(progress.status()) ||
-           (is_meant(*progress) && now - TimeOfText(progress->time()) > kAbandonedAfter);
+    return Check(progress.status())
+               ? is_meant(&*progress) && now - TimeOfText(progress->time()) > kAbandonedAfter
+               : is_meant(nullptr);
   }
 
   [[nodiscard]] const absl::Status& status() const { return status_; }
@@ -64,8 +66,15 @@ class Pruner {
   bool IsCopyReplaced(const Summary& backup, const SavedKeyspace* copy) {
     std::vector<const Summary*> newer = kept_;
     std::erase_if(newer, [&](const Summary* other) {
-      return !HaveSameSource(other->manifest, backup.manifest) ||
-             (backup.has_records && !other->has_records) ||
+      return !HaveSameSource(other->manifest, backup.manifest);
+    });
+    // A backup may lack a keyspace that exists: it was undropped since, or 0.3.0 left it out.
+    const auto has_keyspace = [copy](const Summary* other) {
+      return copy != nullptr && FindSaved(other->manifest, copy->name()) != nullptr;
+    };
+    const bool exists = !newer.empty() && has_keyspace(newer.front());
+    std::erase_if(newer, [&](const Summary* other) {
+      return (exists && !has_keyspace(other)) || (backup.has_records && !other->has_records) ||
              !Supersedes(other->manifest, backup.manifest, copy);
     });
     const auto reaches_back = [&](const Summary* other) {
@@ -157,8 +166,9 @@ absl::Time KeepFrom(const std::vector<Summary>& backups, absl::Duration keep_for
 }  // namespace
 
 absl::StatusOr<PrunePlan> PlanPruning(FileStore& store, const Retention& retention,
-                                      absl::Time now) {
+                                      absl::FunctionRef<absl::Time()> clock) {
   auto backups = SummarizeBackups(store);
+  const absl::Time now = clock();  // a `follow` may have gone on during the listing
   if (!backups.ok()) {
     return backups.status();
   }
@@ -175,13 +185,15 @@ absl::StatusOr<PrunePlan> PlanPruning(FileStore& store, const Retention& retenti
   Pruner pruner(&store, retention.keep,
                 retention.keep_for ? KeepFrom(*backups, *retention.keep_for, now, &plan)
                                    : absl::InfiniteFuture());
-  const auto is_meant = [&](const Manifest& manifest) {
-    return manifest.cluster_id().starts_with(*cluster) &&
-           (retention.like == nullptr || HaveSameSource(manifest, *retention.like));
+  const auto is_meant = [&](const Manifest* manifest) {
+    return manifest == nullptr
+               ? cluster->empty()
+               : manifest->cluster_id().starts_with(*cluster) &&
+                     (retention.like == nullptr || HaveSameSource(*manifest, *retention.like));
   };
   for (const Summary& backup : *backups) {
     if (backup.name.empty() ? pruner.IsAbandoned(backup.backup, now, is_meant)
-                            : is_meant(backup.manifest) && pruner.IsReplaced(backup)) {
+                            : is_meant(&backup.manifest) && pruner.IsReplaced(backup)) {
       plan.unwanted.push_back(backup.backup);
     }
     if (!pruner.status().ok()) {

@@ -24,7 +24,8 @@ struct PrunePlan {
 };
 
 // Finds the backups that others replace, and those that were abandoned unfinished.
-absl::StatusOr<PrunePlan> PlanPruning(FileStore& store, const Retention& retention, absl::Time now);
+absl::StatusOr<PrunePlan> PlanPruning(FileStore& store, const Retention& retention,
+                                      absl::FunctionRef<absl::Time()> clock);
 // Deletes the manifests first, newest first, so that whatever is still listed can be restored.
 absl::Status DeleteBackup(FileStore& store, Backup backup);
 

@@ -82,11 +82,11 @@ class Context {
   int FailUsage(const absl::Status& status) { return FailUsage(std::string(status.message())); }
   // Reports a failure that did not come from a call to the cluster.
   int FailAs(ExitCode code, std::string_view reason, std::string_view message);
+  // Prints the error, and returns its exit code.
+  [[nodiscard]] int FailWith(ErrorReport report, bool is_of_call = true) const;
 
  private:
   [[nodiscard]] ErrorReport ReportOf(const client::Result& result);
-  // Prints the error, and returns its exit code.
-  [[nodiscard]] int FailWith(ErrorReport report, bool is_of_call = true) const;
 
   GlobalOptions options_;
   bool is_terminal_;

@@ -72,13 +72,14 @@ absl::Status StatusOfAwsError(long code, const std::string& name, const std::str
 // S3 may send an error with status 200. No file of a backup looks like one.
 void ReadAwsError(AwsAnswer* answer) {
   constexpr size_t kErrorBytesMax = size_t{64} << 10;
+  const bool is_xml = absl::StartsWith(absl::StripLeadingAsciiWhitespace(answer->body), "<");
   tinyxml2::XMLDocument xml;
-  xml.Parse(answer->body.data(), answer->body.size() <= kErrorBytesMax ? answer->body.size() : 0);
+  xml.Parse(answer->body.data(),
+            is_xml && answer->body.size() <= kErrorBytesMax ? answer->body.size() : 0);
   const tinyxml2::XMLElement* const of_sts = xml.FirstChildElement("ErrorResponse");
   const tinyxml2::XMLElement* const error =
       of_sts != nullptr ? of_sts->FirstChildElement("Error") : xml.FirstChildElement("Error");
-  const bool is_xml = absl::StartsWith(absl::StripLeadingAsciiWhitespace(answer->body), "<");
-  if (answer->code / 100 == 2 && (error == nullptr || !is_xml)) {
+  if (answer->code / 100 == 2 && error == nullptr) {
     return;
   }
   std::string why = fmt::format("the server answered {}", answer->code);

@@ -1,6 +1,7 @@
 #include "tools/kvctl/backup/s3/aws_credentials.h"
 
 #include <algorithm>
+#include <functional>
 #include <utility>
 
 #include "absl/strings/ascii.h"
@@ -66,6 +67,12 @@ absl::StatusOr<bool> AwsCredentials::Renew() {
   return std::exchange(current_, *found).keys != found->keys;
 }
 
+std::string AwsCredentials::SettingOf(const std::string& profile, const char* name) const {
+  return settings_.flags.credentials_file.empty()
+             ? settings_.profiles.Get(profile, name)
+             : settings_.profiles.GetFromCredentials(profile, name);
+}
+
 absl::StatusOr<AwsCredentials::Found> AwsCredentials::Find() {
   const ReadVariable& variable = settings_.variable;
   if (settings_.flags.credentials_file.empty() && settings_.flags.profile.empty()) {
@@ -88,11 +95,7 @@ absl::StatusOr<AwsCredentials::Found> AwsCredentials::Find() {
 
 absl::StatusOr<AwsCredentials::Found> AwsCredentials::OfProfile(const std::string& profile,
                                                                 int roles_left) {
-  const auto get = [&](const char* name) {
-    return settings_.flags.credentials_file.empty()
-               ? settings_.profiles.Get(profile, name)
-               : settings_.profiles.GetFromCredentials(profile, name);
-  };
+  const auto get = std::bind_front(&AwsCredentials::SettingOf, this, profile);
   Form form{{"RoleArn", get("role_arn")},
             {"RoleSessionName", get("role_session_name")},
             {"DurationSeconds", get("duration_seconds")}};
@@ -122,9 +125,7 @@ absl::StatusOr<AwsCredentials::Found> AwsCredentials::OfProfileWithoutRole(
   const auto in_credentials = [&](const char* name) {
     return profiles.GetFromCredentials(profile, name);
   };
-  const auto get = [&](const char* name) {
-    return is_file_named ? in_credentials(name) : profiles.Get(profile, name);
-  };
+  const auto get = std::bind_front(&AwsCredentials::SettingOf, this, profile);
   S3Keys keys = KeysNamed(in_credentials);
   if (keys.key_id.empty() && !get("credential_process").empty()) {
     return OfProcess(get("credential_process"));

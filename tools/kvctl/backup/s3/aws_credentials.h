@@ -28,6 +28,7 @@ class AwsCredentials {
   };
   using Form = std::map<std::string, std::string>;
 
+  [[nodiscard]] std::string SettingOf(const std::string& profile, const char* name) const;
   absl::StatusOr<Found> Find();
   // `roles_left` limits the chain of source profiles.
   absl::StatusOr<Found> OfProfile(const std::string& profile, int roles_left);
