@@ -21,8 +21,8 @@
 namespace quorate {
 namespace {
 
-// A connection ends if its peer accepts no data for this long. gRPC's own listener would set the
-// same from our servers' keepalive timeout.
+// A connection ends if its peer accepts no data for this long. gRPC's own listener would derive
+// it from our servers' keepalive timeout.
 constexpr int kUserTimeoutMs = 5'000;
 // The delay before accepting again when descriptors have run out.
 constexpr int kNoDescriptorPauseMs = 50;

@@ -33,7 +33,8 @@ constexpr Duration kKeyValueTimeout = std::chrono::seconds(5);
 constexpr Duration kAdminTimeout = std::chrono::seconds(30);
 constexpr size_t kAcceptsPerRareMethod = 2;
 constexpr int kKeepaliveTimeMs = 10'000;
-constexpr int kKeepaliveTimeoutMs = 5'000;
+// An idle gRPC client may read its socket only every 5 s, and answers a ping that late.
+constexpr int kKeepaliveTimeoutMs = 20'000;
 constexpr int kPingIntervalMinMs = 1'000;
 // A connection without requests for so long is ended in good order.
 constexpr int kConnectionIdleMs = 600'000;
