@@ -152,6 +152,7 @@ NodeOptions ToNodeOptions(const KvdOptions& options, const NodeSize& size, Admis
   node.peer_addresses = options.peer_addresses;
   node.zone = options.zone;
   node.weight = options.weight;
+  node.default_replicas = options.default_replicas;
   node.first_settings.set_balance(true);
   node.first_settings.set_replace_after_ms(kFirstReplaceAfterMs);
   node.first_settings.set_keep_dropped_ms(kFirstKeepDroppedMs);

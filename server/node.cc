@@ -255,6 +255,7 @@ void Node::ComposeServices() {
                               .data = parts.data.get(),
                               .background = runtime_.background,
                               .settings = options_.settings,
+                              .default_replicas = options_.default_replicas,
                               .version = options_.version,
                               .started = runtime_.clock->Now(),
                               .metrics = runtime_.metrics.get()});

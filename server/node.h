@@ -71,6 +71,8 @@ struct NodeOptions {
   MembershipTiming membership;
   // The settings of a cluster that this node creates.
   kv::v1::ClusterSettings first_settings{};
+  // For keyspaces that are created without a number of replicas; 0 means kReplicasDefault.
+  uint32_t default_replicas = 0;
   // Anti-entropy repair, hinted handoff and tombstone purging in quorum keyspaces.
   RepairOptions repair;
   HintOptions hints;

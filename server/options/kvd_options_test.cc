@@ -143,6 +143,7 @@ TEST(NodeOptionsTest, BoundsOfLogsAndSnapshots) {
               AllOf(HasSubstr("--log-bytes-max"), HasSubstr("1MiB to 1024GiB")));
   EXPECT_THAT(ErrorOf({"--snapshot-bytes-per-second", "0"}),
               AllOf(HasSubstr("--snapshot-bytes-per-second"), HasSubstr("1MiB to 64GiB")));
+  EXPECT_THAT(ErrorOf({"--default-replicas", "2"}), HasSubstr("1, 3, 5 or 7"));
   EXPECT_THAT(ErrorOf({"--snapshots-max", "0"}),
               AllOf(HasSubstr("--snapshots-max"), HasSubstr("1 to 64")));
   EXPECT_THAT(ErrorOf({}, "snapshots-max = 65"),

@@ -185,6 +185,15 @@ std::vector<OptionSpec> SizeOptions() {
 
 std::vector<OptionSpec> ReplicationOptions() {
   return {
+      {"default-replicas", "N", "3",
+       "Replicas of a keyspace that is created without a number: 1, 3, 5 or 7. Give all nodes the "
+       "same.",
+       [](const auto& value, auto* options) {
+         const bool fits = SetNumber<uint32_t>(value, 1, 7, &options->default_replicas).empty();
+         return fits && options->default_replicas % 2 == 1
+                    ? Problem()
+                    : fmt::format("'{}' is not 1, 3, 5 or 7", value);
+       }},
       {"log-keep-bytes", "SIZE", "16MiB",
        "Truncate each partition's Raft log to about this size once its entries are applied. A "
        "longer log lets lagging nodes catch up without a snapshot. 1MiB to 256GiB.",

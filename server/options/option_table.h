@@ -42,6 +42,7 @@ struct KvdOptions {
   std::optional<size_t> grpc_threads;
   std::optional<size_t> memory_limit_bytes;
   size_t readers = 64;
+  uint32_t default_replicas = 0;  // as NodeOptions::default_replicas
   uint64_t log_keep_bytes = uint64_t{16} << 20;
   Duration log_age_max = std::chrono::minutes(10);
   uint64_t log_bytes_max = uint64_t{1} << 30;

@@ -68,6 +68,12 @@ class DemoTest(ClusterTest):
         process.wait()
         self.wait_gone(ready)
 
+    def test_a_small_demo_creates_keyspaces_with_one_replica(self):
+        _, ready = self.start("--nodes", "2")
+        create = [KVCTL, "--endpoints", ready["endpoints"][1], "--timeout", "50s", "-o", "json", "keyspace", "create"]
+        for words, replicas in (["plain"], 1), (["named", "--replication", "quorum", "--replicas", "2"], 2):
+            self.assertRegex(run([*create, *words]).output, rf'"replicas": ?{replicas}')
+
     def test_runs_a_program_and_ends_as_it_does(self):
         command, environment = self.command(
             "--nodes", "1", "--", "sh", "-c", f"{KVCTL} get demo greeting; exit 7")

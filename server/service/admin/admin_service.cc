@@ -200,7 +200,9 @@ void NodeAdminService::Handle(const CallContext& /*call*/, const kv::v1::GetSamp
 void NodeAdminService::Handle(const CallContext& call, const kv::v1::CreateKeyspaceRequest& request,
                               Reply<kv::v1::CreateKeyspaceResponse> reply) {
   absl::Status status = CheckKeyspaceName("name", request.name());
-  auto policy = status.ok() ? CompleteRequestedPolicy(request.policy())
+  kv::v1::KeyspacePolicy asked = request.policy();
+  asked.set_replicas(asked.replicas() == 0 ? parts_.default_replicas : asked.replicas());
+  auto policy = status.ok() ? CompleteRequestedPolicy(asked)
                             : absl::StatusOr<kv::v1::KeyspacePolicy>(std::move(status));
   if (!policy.ok()) {
     reply(policy.status());

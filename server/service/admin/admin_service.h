@@ -55,6 +55,7 @@ class NodeAdminService final : public AdminService {
     const DataStore* data = nullptr;
     Executor* background = nullptr;
     std::vector<kv::v1::NodeSetting> settings{};
+    uint32_t default_replicas = 0;  // NodeOptions'
     std::string version;
     MonotonicTime started;
     const MetricsRegistry* metrics;

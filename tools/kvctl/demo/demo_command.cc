@@ -151,8 +151,12 @@ Demo::Step Demo::StartNodes() {
     lab_ = std::make_unique<Lab>(&cluster_);
     status = lab_->AddNode();
   }
+  std::vector<std::string> node_flags;
+  if (count_ < 3) {
+    node_flags = {"--default-replicas", "1"};
+  }
   for (std::vector<std::string> seeds; status.ok() && !flags_.console && seeds.size() < count_;) {
-    status = cluster_.AddNode(seeds);
+    status = cluster_.AddNode(seeds, node_flags);
     seeds.push_back(status.ok() ? cluster_.nodes().back().peer_address : "");
   }
   auto connected = status.ok() ? client::Client::Connect({.endpoints = cluster_.endpoints()},
@@ -186,9 +190,7 @@ Demo::Step Demo::Load() {
       return context_.Fail(required);
     }
   }
-  client::Policy policy;
-  policy.replicas = count_ >= 3 ? 3 : 1;
-  const auto created = client_->CreateKeyspace(kKeyspace, policy, {.timeout = kRequestTime});
+  const auto created = client_->CreateKeyspace(kKeyspace, {}, {.timeout = kRequestTime});
   if (!created.ok()) {
     return context_.Fail(created);
   }
