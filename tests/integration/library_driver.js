@@ -19,9 +19,13 @@ function optionsOf(fields = {}) {
   );
 }
 
-function operationOf({ kind, keyspace: _, key, value, delta, ...rest }) {
+function argumentsOf({ kind, keyspace: _, key, value, delta, ...rest }) {
   const second = { put: [value], increment: [delta] }[kind] ?? [];
-  return op[kind](key, ...second, optionsOf(rest));
+  return [key, ...second, optionsOf(rest)];
+}
+
+function operationOf(fields) {
+  return op[fields.kind](...argumentsOf(fields));
 }
 
 function jsonOfError(error) {
@@ -83,6 +87,21 @@ const commands = {
         transaction.put(keyspace, to, Number(target) + amount);
       }),
     ),
+  function: (keyspace, { operations }) =>
+    client.transaction(async (transaction) => {
+      const returned = [];
+      for (const each of operations) returned.push(await transaction[each.kind](keyspace, ...argumentsOf(each)));
+      return { returned };
+    }),
+  ping: async ({ timeoutMs }) => ({ ms: await client.ping({ timeoutMs }) }),
+  get_many: async (keyspace, { keys }) => ({ values: await keyspace.getMany(keys) }),
+  put_many: (keyspace, { pairs, ttl_ms }) => keyspace.putMany(pairs, { ttlMs: ttl_ms }),
+  delete_many: async (keyspace, { keys }) => ({ count: await keyspace.deleteMany(keys) }),
+  delete_prefix: async (keyspace, { prefix }) => ({ count: await keyspace.deletePrefix(prefix) }),
+  page: async (keyspace, { range }) => {
+    const { entries, cursor } = await keyspace.page(optionsOf(range));
+    return { keys: entries.map((entry) => entry.key), cursor };
+  },
   count: async (keyspace, { keys }) => {
     const unlessNotDone = (error) => (error instanceof NotDoneError ? null : Promise.reject(error));
     return { sums: await Promise.all(keys.map((key) => untilKnown(keyspace.increment(key)).catch(unlessNotDone))) };

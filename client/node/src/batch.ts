@@ -6,6 +6,9 @@ import { type BatchResponse, type BatchResult, type Fields, METHODS } from "./me
 import type { Operation } from "./op";
 import { emptyResult, type Result, resultOf } from "./results";
 
+export const OPERATIONS_MAX = 1024;
+const BYTES_MAX = 4 << 20;
+
 /** Throws the Failure of the operation at fault, unless all were applied. */
 export function resultsOfAtomic(operations: Operation[], response: BatchResponse): Result[] {
   let bystander: Failure | undefined;
@@ -36,10 +39,31 @@ interface Item {
   failure?: Failure;
 }
 
-/** A batch that is not atomic. It retries the operations that have no outcome yet, each under its own id. */
+/** Each part fits into a request, unless it is one operation that is too large. */
+function partsOf(items: Item[]): { items: Item[]; size: number }[] {
+  let part = { items: [] as Item[], size: 0 };
+  const parts = [part];
+  for (const item of items) {
+    if (part.items.length === OPERATIONS_MAX || (part.size > 0 && part.size + item.operation.size > BYTES_MAX)) {
+      part = { items: [], size: 0 };
+      parts.push(part);
+    }
+    part.items.push(item);
+    part.size += item.operation.size;
+  }
+  return parts;
+}
+
+/**
+ * A batch that is not atomic. It retries the operations that have no outcome yet, each under its own id. A part begins
+ * when the one before it has ended, which keeps each key's order.
+ */
 export class IndependentBatch {
   readonly #items: Item[];
-  readonly #open: Set<Item>;
+  /** The keys with an operation of an earlier part that may still be applied, or be repeated by the program. */
+  readonly #blocked = new Set<string>();
+  #part: Item[] = [];
+  #open = new Set<Item>();
 
   constructor(
     private readonly call: Call,
@@ -50,28 +74,52 @@ export class IndependentBatch {
       const mayBeApplied = call.mayBeApplied && operation.writes;
       return { index, operation, name: operation.key.toString("latin1"), mayBeApplied };
     });
-    this.#open = new Set(this.#items);
   }
 
   async run(repeatAll: Repeat, repeatOne: (operation: Operation) => Repeat): Promise<Result[]> {
+    const parts = partsOf(this.#items);
+    if (parts.length > 1 && this.call.requestId) {
+      const text = "requestId cannot repeat a batch that was split; repeat each unknown operation under its own id";
+      throw new NotDoneError(text, "INVALID_FIELD");
+    }
+    const results: Result[] = [];
+    let fatal: Failure | undefined;
+    for (const { items, size } of parts) {
+      fatal ??= await this.#runPart(items, size, repeatAll);
+      for (const item of items)
+        results.push(item.result ?? this.#failed(item, item.failure ?? (fatal as Failure), repeatOne(item.operation)));
+    }
+    const errors = results.flatMap((result) => result.error ?? []);
+    if (!errors[0]) return results;
+    const text = `${errors.length} of ${results.length} operations failed, the first with: ${errors[0].message}`;
+    throw Object.assign(new BatchError(text, errors[0].reason), { results });
+  }
+
+  /** Returns the failure that ends the batch, if any. It throws an error that holds for all operations. */
+  async #runPart(items: Item[], size: number, repeatAll: Repeat): Promise<Failure | undefined> {
+    const text = "it was not sent, since an earlier operation on its key failed";
+    for (const item of items) {
+      if (this.#blocked.has(item.name)) item.failure = Failure.refusal(Code.ABORTED, "BATCH_NOT_APPLIED", text);
+    }
+    this.#part = items;
+    this.#open = new Set(items.filter((item) => !item.failure));
+    this.call.beginPart(size);
     try {
-      await this.call.run((header) => this.#attempt(header), repeatAll);
+      while (this.#open.size > 0) await this.call.run((header) => this.#attempt(header), repeatAll);
+      return undefined;
     } catch (error) {
       const hadNoEffect =
         error instanceof NotDoneError && !this.#items.some((each) => each.result || each.mayBeApplied);
       if (!(error instanceof QuorateError) || this.#open.size === this.#items.length || hadNoEffect) throw error;
       for (const item of this.#open) item.failure = this.call.failure;
+      return this.call.failure;
     }
-    const results = this.#items.map((item): Result => {
-      if (item.result) return item.result;
-      const [failure, repeat] = [item.failure as Failure, repeatOne(item.operation)];
-      const error = this.call.errorFor(failure, item.mayBeApplied, this.#idOf(item), repeat);
-      return { ...emptyResult(item.operation), error };
-    });
-    const errors = results.flatMap((result) => result.error ?? []);
-    if (!errors[0]) return results;
-    const text = `${errors.length} of ${results.length} operations failed, the first with: ${errors[0].message}`;
-    throw Object.assign(new BatchError(text, errors[0].reason), { results });
+  }
+
+  #failed(item: Item, failure: Failure, repeat: Repeat): Result {
+    const error = this.call.errorFor(failure, item.mayBeApplied, this.#idOf(item), repeat);
+    if (!failure.is("CONDITION_FALSE", "NOT_A_NUMBER", "NUMBER_OVERFLOW")) this.#blocked.add(item.name);
+    return { ...emptyResult(item.operation), error };
   }
 
   #idOf(item: Item): RequestId | undefined {
@@ -80,21 +128,24 @@ export class IndependentBatch {
   }
 
   async #attempt(header: Fields): Promise<void> {
-    while (this.#open.size > 0) {
-      const sent = [...this.#open];
-      const operations = sent.map((item) => ({
-        [item.operation.kind]: item.operation.fields,
-        sequence: item.operation.writes ? this.#idOf(item)?.sequence : undefined,
-      }));
-      const request = { header: { ...header, ...this.options }, operations };
-      const response = await this.call.node.call(METHODS.batch, request, this.call.ms).catch((failure: Failure) => {
-        for (const item of sent) item.mayBeApplied ||= item.operation.writes && failure.mayBeApplied;
-        if (this.call.isRepeatable && failure.isTransient) this.#endOvertakenGets();
-        throw failure;
-      });
-      for (const [at, item] of sent.entries()) this.#take(item, response.results[at] as BatchResult);
-      this.#throwWhatIsLeft(sent.length);
-    }
+    const sent = [...this.#open];
+    const operations = sent.map((item) => ({
+      [item.operation.kind]: item.operation.fields,
+      sequence: item.operation.writes ? this.#idOf(item)?.sequence : undefined,
+    }));
+    const request = { header: { ...header, ...this.options }, operations };
+    const response = await this.call.send(METHODS.batch, request).catch((failure: Failure) => {
+      for (const item of sent) item.mayBeApplied ||= item.operation.writes && failure.mayBeApplied;
+      if (this.call.isRepeatable && failure.isTransient) this.#endOvertakenGets();
+      // The node counts from the start of the request.
+      const renumber = (text: string): string =>
+        text.replace(/(?<=operations\[)\d+/, (at) => String(sent[Number(at)]?.index));
+      if (failure.detail)
+        [failure.text, failure.detail.field] = [renumber(failure.text), renumber(failure.detail.field)];
+      throw failure;
+    });
+    for (const [at, item] of sent.entries()) this.#take(item, response.results[at] as BatchResult);
+    this.#throwWhatIsLeft(sent.length);
   }
 
   #take(item: Item, answer: BatchResult): void {
@@ -126,7 +177,7 @@ export class IndependentBatch {
 
   #endOvertakenGets(): void {
     const written = new Set<string>();
-    for (const item of [...this.#items].reverse()) {
+    for (const item of [...this.#part].reverse()) {
       if (item.mayBeApplied || (item.result && item.operation.writes)) {
         written.add(item.name);
       } else if (item.operation.kind === "get" && written.has(item.name) && this.#open.delete(item)) {

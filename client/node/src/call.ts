@@ -1,12 +1,15 @@
+import { ABORTED_TEXT, type CallOptions, onAbort } from "./abort";
 import type { Cluster, KeyspaceInfo, Node, RequestId } from "./cluster";
 import { type QuorateError, UnknownOutcomeError } from "./errors";
 import { Code, Failure } from "./failure";
-import type { Fields } from "./messages";
-import { backoff, now, sleep } from "./waiting";
+import type { Fields, Method } from "./messages";
+import { backoff, now, sleep, startTimer } from "./waiting";
 
 // A node has this long for an attempt. Each timeout doubles it, since the node may only be slow.
 const ATTEMPT_MS = 2000;
 const ATTEMPT_MS_MIN = 500;
+// Below this, a silent node would take more than half of the timeout.
+const SHORT_TIMEOUT_MS = 2 * ATTEMPT_MS_MIN;
 const DOUBLINGS_MAX = 5;
 /** A larger request may take long to send, and would hold up the others in a pipeline. */
 export const LARGE_BYTES = 256 << 10;
@@ -20,7 +23,7 @@ const REQUEST_BYTES_MAX = 19 << 20;
 
 export type Repeat = (requestId: string) => Promise<unknown>;
 
-export interface CallSpec {
+export interface CallSpec extends CallOptions {
   keyspace?: string;
   writes?: boolean;
   requestId?: string | null;
@@ -30,11 +33,17 @@ export interface CallSpec {
   featureLevel?: number;
   /** It may renew or release a lock, so the retry budget does not delay it. */
   isUrgent?: boolean;
+  /** It fetches `keyspaceInfo` anew. */
+  refreshes?: boolean;
+}
+
+function marginOf(timeoutMs: number): number {
+  return ANSWER_MARGIN_MS * Math.min(timeoutMs / SHORT_TIMEOUT_MS, 1);
 }
 
 /** An attempt without time could only turn "not done" into "unknown". */
-export function isWorthTrying(pause: number, deadline: number): boolean {
-  return now() + pause + 2 * ANSWER_MARGIN_MS < deadline;
+export function isWorthTrying(pause: number, deadline: number, timeoutMs: number): boolean {
+  return now() + pause + 2 * marginOf(timeoutMs) < deadline;
 }
 
 export function requestIdText(id: RequestId): string {
@@ -45,6 +54,10 @@ function parseRequestId(text: string): RequestId {
   const [, client, sequence, time] = /^([0-9a-f]{32})-(\d{1,15})-(\d{1,16})$/i.exec(text) ?? [];
   if (!client) throw new TypeError(`requestId must be that of an UnknownOutcomeError, not ${text}`);
   return { client_id: Buffer.from(client, "hex"), sequence: Number(sequence), cluster_time_us: Number(time) };
+}
+
+function aborted(): Failure {
+  return new Failure(Code.CANCELLED, ABORTED_TEXT, { reason: "ABORTED" });
 }
 
 /** What a member of the cluster says explains more than that another node is down or foreign. */
@@ -70,6 +83,10 @@ export class Call {
   ms = 0;
   /** The one that explains most. */
   failure: Failure | undefined;
+  interrupt: ((why: Failure) => void) | undefined;
+  #silenceTimer: NodeJS.Timeout | undefined;
+  /** It answered while `node` was silent. */
+  #replacement: Node | undefined;
   #failures = 0;
   #misses = 0;
   #timeouts = 0;
@@ -77,7 +94,7 @@ export class Call {
 
   constructor(
     readonly cluster: Cluster,
-    timeoutMs: number,
+    private readonly timeoutMs: number,
     private readonly spec: CallSpec,
   ) {
     cluster.enter();
@@ -87,47 +104,102 @@ export class Call {
     this.node = cluster.current;
     this.requestId = spec.requestId == null ? undefined : parseRequestId(spec.requestId);
     this.mayBeApplied = this.writes && this.requestId !== undefined;
-    this.needsKeyspace = this.writes && this.keyspace !== "";
+    this.needsKeyspace = spec.refreshes ?? (this.writes && this.keyspace !== "");
   }
 
   /** Calls `attempt` with a request header until it throws no Failure. `repeat` is for the error's `retry`. */
   async run<T>(attempt: (header: Fields) => Promise<T>, repeat?: Repeat): Promise<T> {
-    for (;;) {
-      try {
-        const patience = this.#patience();
-        const missing = this.needsKeyspace && !this.cluster.keyspaces.has(this.keyspace) ? this.keyspace : "";
-        this.#checkSendable();
-        const looksUp = missing !== "" || !this.node.isVerified || (this.spec.size ?? 0) > LARGE_BYTES;
-        if (looksUp) {
-          await this.cluster.lookUp(this.node, missing, patience, this.deadline);
+    const stopListening = onAbort(this.spec.signal, () => this.#abort());
+    try {
+      for (let pause: number | undefined = 0; ; ) {
+        try {
+          if (pause > 0 && !this.spec.signal?.aborted) await sleep(pause, this);
+          const patience = this.#patience();
+          const isKnown = !this.spec.refreshes && this.cluster.keyspaces.has(this.keyspace);
+          const missing = this.needsKeyspace && !isKnown ? this.keyspace : "";
+          const isLarge = (this.spec.size ?? 0) > LARGE_BYTES;
           this.#checkSendable();
+          this.#watchForSilence();
+          const looksUp = missing !== "" || !this.node.isVerified || isLarge;
+          if (looksUp) {
+            await this.cluster.lookUp(this.node, missing, patience, this);
+            this.#checkSendable();
+          }
+          const header = this.#header(patience, looksUp);
+          if (looksUp || !this.isRepeatable) this.#ignoreSilence();
+          const result = await attempt(header);
+          if (this.#failures > 0 && this.keyspace && !this.isCancelled)
+            this.cluster.moveTo(this.node, "a retry succeeded there");
+          this.cluster.retryBudget.noteSuccess(this.keyspace, this.spec.size ?? 0);
+          return result;
+        } catch (failure) {
+          if (!(failure instanceof Failure)) throw failure;
+          this.#ignoreSilence();
+          const failed = `${failure.reason} at node ${this.node.address}`;
+          pause = this.#pauseAfter(failure);
+          if (pause === undefined)
+            throw this.errorFor(this.failure ?? failure, this.mayBeApplied, this.requestId, repeat);
+          if (!this.cluster.isClosed)
+            this.cluster.log("debug", `${failed}; retrying at ${this.node.address} in ${Math.round(pause)} ms`);
         }
-        const result = await attempt(this.#header(patience, looksUp));
-        if (this.#failures > 0 && this.keyspace && !this.isCancelled) this.cluster.current = this.node;
-        this.cluster.retryBudget.noteSuccess(this.keyspace, this.spec.size ?? 0);
-        return result;
-      } catch (failure) {
-        if (!(failure instanceof Failure)) throw failure;
-        const pause = this.#pauseAfter(failure);
-        if (pause === undefined)
-          throw this.errorFor(this.failure ?? failure, this.mayBeApplied, this.requestId, repeat);
-        if (pause > 0) await sleep(pause);
       }
+    } finally {
+      this.#ignoreSilence();
+      stopListening?.();
     }
+  }
+
+  /** Sends the request of an attempt. */
+  send<Response>(method: Method<Response>, request: Fields): Promise<Response> {
+    return this.node.call(method, request, this.ms, this);
+  }
+
+  /** The next `run` is for other operations. They get a new id, since a partition forgets older ones as it fills. */
+  beginPart(size: number): void {
+    this.spec.size = size;
+    if (this.spec.requestId == null) [this.requestId, this.mayBeApplied] = [undefined, false];
+    [this.#failures, this.#misses, this.#renewals, this.failure] = [0, 0, 0, undefined];
   }
 
   /** The node has served a part of the call, so the next failure gets the shortest pause. */
   noteProgress(): void {
+    this.#ignoreSilence();
     [this.#failures, this.#misses, this.failure] = [this.cluster.size, 0, undefined];
   }
 
   errorFor(failure: Failure, mayBeApplied: boolean, requestId: RequestId | undefined, repeat?: Repeat): QuorateError {
     const text =
       failure.text + (failure.isTransient && this.#failures > 1 ? ` (${this.#failures} attempts failed)` : "");
-    if (!mayBeApplied || failure.settles) return failure.toNotDone(text);
+    const cause = failure.is("ABORTED") ? { cause: this.spec.signal?.reason } : {};
+    if (!mayBeApplied || failure.settles) return Object.assign(failure.toNotDone(text), cause);
     const id = requestId && this.isRepeatable ? requestIdText(requestId) : null;
     const retry = id && repeat && !failure.is("REQUEST_ID_EXPIRED") ? () => repeat(id) : undefined;
-    return new UnknownOutcomeError(`the write may or may not be applied: ${text}`, failure.reason, id, retry);
+    const error = new UnknownOutcomeError(`the write may or may not be applied: ${text}`, failure.reason, id, retry);
+    return Object.assign(error, cause);
+  }
+
+  #abort(): void {
+    this.interrupt?.(aborted());
+    // A program that always aborts before an attempt's time has passed would never leave a silent node.
+    if (this.cluster.size > 1) void this.cluster.replaceIfSilent(this.node, ATTEMPT_MS_MIN);
+  }
+
+  /** Half of a short timeout may be too little for a healthy node, so an attempt is abandoned only for a better one. */
+  #watchForSilence(): void {
+    if (this.timeoutMs >= SHORT_TIMEOUT_MS || this.cluster.size === 1) return;
+    const left = this.deadline - now();
+    const timer = startTimer(left / 5, async () => {
+      const replacement = await this.cluster.replaceIfSilent(this.node, left / 10);
+      if (!replacement || timer !== this.#silenceTimer || !isWorthTrying(0, this.deadline, this.timeoutMs)) return;
+      this.#replacement = replacement;
+      this.interrupt?.(Failure.ofSilence(this.node.address));
+    });
+    this.#silenceTimer = timer;
+  }
+
+  #ignoreSilence(): void {
+    clearTimeout(this.#silenceTimer);
+    this.#silenceTimer = undefined;
   }
 
   #patience(): number {
@@ -137,7 +209,8 @@ export class Call {
   }
 
   #checkSendable(): void {
-    const { size = 0 } = this.spec;
+    const { size = 0, signal } = this.spec;
+    if (signal?.aborted) throw aborted().unsent();
     if (this.cluster.isClosed || this.isCancelled) {
       throw Failure.refusal(Code.CANCELLED, "CLOSED", "the client is closed");
     }
@@ -206,13 +279,13 @@ export class Call {
     let pause = Math.max(failure.delayMs, isEarly ? 0 : backoff(round));
     if (isFinal || this.#misses > MISSING_KEYSPACE_RETRIES || this.#renewals > ID_RENEWALS_MAX) return undefined;
     if (failure.is("QUEUE_FULL", "MEMORY_PRESSURE")) pause = this.#pauseForOverload(pause);
-    return isWorthTrying(pause, this.deadline) ? pause : undefined;
+    return isWorthTrying(pause, this.deadline, this.timeoutMs) ? pause : undefined;
   }
 
   /** Neither the node's advice nor the budget ends a call that still has time for an attempt. */
   #pauseForOverload(advised: number): number {
     const owed = this.spec.isUrgent ? 0 : this.cluster.retryBudget.take(this.keyspace, this.spec.size ?? 0);
-    const longest = this.deadline - now() - 3 * ANSWER_MARGIN_MS;
+    const longest = this.deadline - now() - 3 * marginOf(this.timeoutMs);
     return longest > backoff(0) ? Math.min(Math.max(advised, owed), longest) : advised;
   }
 
@@ -220,8 +293,10 @@ export class Call {
   #leaveNode(failure: Failure, staysUnknown: boolean): void {
     const failed = this.node;
     const isDown = failure.isFromNetwork || failure.is("SHUTTING_DOWN", "WRONG_CLUSTER", "NOT_INITIALISED");
-    this.node = this.cluster.after(failed, failure.is("NOT_LEADER") ? failure.detail?.leader?.address : "");
+    this.node =
+      this.#replacement ?? this.cluster.after(failed, failure.is("NOT_LEADER") ? failure.detail?.leader?.address : "");
+    this.#replacement = undefined;
     if (isDown) failed.isVerified = false;
-    if ((isDown || staysUnknown) && this.cluster.current === failed) this.cluster.current = this.node;
+    if ((isDown || staysUnknown) && this.cluster.current === failed) this.cluster.moveTo(this.node, failure.reason);
   }
 }

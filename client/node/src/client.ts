@@ -1,22 +1,38 @@
 import { inspect } from "node:util";
+import type { CallOptions } from "./abort";
 import { Call } from "./call";
 import { Cluster } from "./cluster";
 import { type CredentialOptions, Credentials } from "./credentials";
-import { UnknownOutcomeError } from "./errors";
+import { UnknownOutcomeError, unknownAfter } from "./errors";
 import { Failure } from "./failure";
 import { checkTimeout, Keyspace, type QuorumSize, type ReadMode } from "./keyspace";
+import { type Logger, logTo } from "./log";
 import { type Fields, METHODS, messageType, numberOf } from "./messages";
-import { checkOptions, type Operation, toMs } from "./op";
+import { checkOptions, type Operation, signalIn, toMs, toPairs } from "./op";
 import type { Result } from "./results";
 import { type Named, nameOf, Transaction, transact } from "./transaction";
+import { now } from "./waiting";
 
 const PORT_DEFAULT = 7400;
+const ENDPOINT_DEFAULT = `127.0.0.1:${PORT_DEFAULT}`;
+export const CONNECT_OPTIONS = [
+  "timeoutMs",
+  "discover",
+  "logger",
+  "caFile",
+  "certFile",
+  "keyFile",
+  "token",
+  "tokenFile",
+];
 
 export interface ConnectOptions extends CredentialOptions {
   /** Bounds each call with all its retries. The default is 10 s. */
   timeoutMs?: number;
   /** Unless it is false, the client also fails over to the other nodes, at their advertised addresses. */
   discover?: boolean;
+  /** With or without it, NODE_DEBUG=quorate prints the same messages. */
+  logger?: Logger;
 }
 
 /** docs/using/consistency.md explains the settings. */
@@ -62,19 +78,26 @@ export class Client {
   readonly #timeoutMs: number;
 
   /** `endpoints` are nodes of one cluster: "HOST:PORT", several with commas between, or an array. */
-  constructor(endpoints: string | readonly string[] = "127.0.0.1:7400", options: ConnectOptions = {}) {
-    checkOptions(options, ["timeoutMs", "discover", "caFile", "certFile", "keyFile", "token", "tokenFile"]);
+  constructor(...given: [endpoints?: string | readonly string[], options?: ConnectOptions]) {
+    const [endpoints = ENDPOINT_DEFAULT, options = {}] = given;
+    if (given.length > 0 && given[0] === undefined) {
+      const text = `endpoints is undefined, so the client uses ${ENDPOINT_DEFAULT}; is a variable not set?`;
+      process.emitWarning(text, "QuorateWarning");
+    }
+    checkOptions(options, CONNECT_OPTIONS);
     if (typeof endpoints !== "string" && !Array.isArray(endpoints)) throw new TypeError("endpoints must be HOST:PORT");
+    if (String(endpoints).includes("https://") && options.caFile === undefined)
+      throw new TypeError("endpoints with https:// need TLS: give caFile too");
     const addresses = String(endpoints)
       .split(",")
-      .map((each) => each.trim().replace(/^http:\/\/|\/+$/g, ""))
+      .map((each) => each.trim().replace(/^https?:\/\/|\/+$/g, ""))
       .filter((each) => each !== "")
       .map((each) => (/:\d+$/.test(each) ? each : `${each}:${PORT_DEFAULT}`));
     if (addresses.length === 0) throw new RangeError("endpoints must name at least one node, as HOST:PORT");
     const wrong = addresses.find((each) => Number(each.split(":").at(-1)) > 65535);
     if (wrong) throw new RangeError(`a port is at most 65535: ${wrong}`);
     this.#timeoutMs = checkTimeout(options.timeoutMs ?? 10_000);
-    this.#cluster = new Cluster(addresses, new Credentials(options), options.discover ?? true);
+    this.#cluster = new Cluster(addresses, new Credentials(options), options.discover ?? true, logTo(options.logger));
   }
 
   /** Returns the calls on a keyspace, without checking that it exists. */
@@ -82,13 +105,29 @@ export class Client {
     return new Keyspace(this.#cluster, nameOf(name), { timeoutMs: this.#timeoutMs });
   }
 
+  /** Returns the milliseconds of a round trip to any member. That does not show that a keyspace has a quorum. */
+  async ping(options: CallOptions & { timeoutMs?: number } = {}): Promise<number> {
+    checkOptions(options, ["timeoutMs", "signal"]);
+    const call = new Call(this.#cluster, checkTimeout(options.timeoutMs ?? this.#timeoutMs), {
+      signal: options.signal,
+    });
+    return call.run(async () => {
+      const began = now();
+      await call.send(METHODS.getClusterState, { named_only: true });
+      return now() - began;
+    });
+  }
+
   /** Applies up to 256 pairs of a raft keyspace and an operation of `op`, all or none. */
   async transact(
     steps: Iterable<readonly [Named, Operation]>,
-    options: { requestId?: string | null } = {},
+    options: CallOptions & { requestId?: string | null } = {},
   ): Promise<Result[]> {
-    checkOptions(options, ["requestId"]);
-    const listed = [...steps].map(([keyspace, operation]): [string, Operation] => [nameOf(keyspace), operation]);
+    checkOptions(options, ["requestId", "signal"]);
+    const listed = toPairs("steps", steps).map(([keyspace, operation]): [string, Operation] => [
+      nameOf(keyspace),
+      operation,
+    ]);
     return transact(this.#cluster, listed, (results) => results, { timeoutMs: this.#timeoutMs, ...options });
   }
 
@@ -96,33 +135,35 @@ export class Client {
    * Runs `work` until nothing that it read has changed, applies its writes, and returns its result. It may run many
    * times, so it must have no other effect that cannot be repeated.
    */
-  async transaction<T>(work: (transaction: Transaction) => T | Promise<T>): Promise<T> {
+  async transaction<T>(work: (transaction: Transaction) => T | Promise<T>, options?: CallOptions): Promise<T> {
+    if (typeof work !== "function") throw new TypeError(`work must be a function, not ${inspect(work, { depth: 0 })}`);
+    const signal = signalIn(options);
     const read = (keyspace: string, key: Buffer, timeoutMs: number): Promise<Result> =>
-      new Keyspace(this.#cluster, keyspace, { timeoutMs, read: "linearizable" }).read(key);
-    return Transaction.runUntilValid(this.#cluster, read, work, this.#timeoutMs);
+      new Keyspace(this.#cluster, keyspace, { timeoutMs, signal, read: "linearizable" }).read(key);
+    return Transaction.runUntilValid(this.#cluster, read, work, this.#timeoutMs, signal);
   }
 
   /** Returns false if it exists with the same policy. */
-  async createKeyspace(name: string, policy: Policy = {}): Promise<boolean> {
+  async createKeyspace(name: string, policy: Policy = {}, options?: CallOptions): Promise<boolean> {
     const request = { name: nameOf(name), policy: policyFields(policy) };
-    const call = new Call(this.#cluster, this.#timeoutMs, { writes: true });
+    const call = new Call(this.#cluster, this.#timeoutMs, { writes: true, signal: signalIn(options) });
     try {
-      const response = await call.run(() => call.node.call(METHODS.createKeyspace, request, call.ms));
+      const response = await call.run(() => call.send(METHODS.createKeyspace, request));
       this.#cluster.remember(response.keyspace);
       return response.created;
     } catch (error) {
       if (!(error instanceof UnknownOutcomeError)) throw error;
-      throw new UnknownOutcomeError(`${error.message}; it is safe to create the keyspace again`, error.reason);
+      throw unknownAfter(error, `${error.message}; it is safe to create the keyspace again`);
     }
   }
 
   /** Returns whether it existed. Like kvctl, this leaves the data for `kvctl keyspace undrop` for a while. */
-  async dropKeyspace(name: string): Promise<boolean> {
+  async dropKeyspace(name: string, options?: CallOptions): Promise<boolean> {
     const request = { name: nameOf(name), keep: true };
-    const call = new Call(this.#cluster, this.#timeoutMs, { writes: true });
+    const call = new Call(this.#cluster, this.#timeoutMs, { writes: true, signal: signalIn(options) });
     call.isRepeatable = false; // a repeat could drop a later keyspace of this name
     const attempt = (): Promise<boolean> =>
-      call.node.call(METHODS.dropKeyspace, request, call.ms).then(
+      call.send(METHODS.dropKeyspace, request).then(
         () => true,
         (failure) => (failure instanceof Failure && failure.is("KEYSPACE_NOT_FOUND") ? false : Promise.reject(failure)),
       );
@@ -135,6 +176,6 @@ export class Client {
   }
 }
 
-export function connect(endpoints?: string | readonly string[], options?: ConnectOptions): Client {
-  return new Client(endpoints, options);
+export function connect(...given: ConstructorParameters<typeof Client>): Client {
+  return new Client(...given);
 }

@@ -1,8 +1,9 @@
 import { randomBytes } from "node:crypto";
 import { Connection } from "./connection";
 import type { Credentials } from "./credentials";
-import { Code, Failure } from "./failure";
-import { type ClusterState, type KeyspaceState, type Long, METHODS, toLong, toNumber } from "./messages";
+import { Code, Failure, type Interruptible } from "./failure";
+import type { Log } from "./log";
+import { type ClusterState, type KeyspaceState, type Long, METHODS, toLong, toNumber, words } from "./messages";
 import { IDLE_MS, Pipeline } from "./pipeline";
 import { RetryBudget } from "./retry_budget";
 import { now, Signal } from "./waiting";
@@ -23,6 +24,8 @@ export interface RequestId {
 
 export interface KeyspaceInfo {
   isQuorum: boolean;
+  /** Its read quorum and its write quorum have a replica in common. */
+  quorumsOverlap: boolean;
   routesByTag: boolean;
   policyEpoch: Long;
 }
@@ -45,6 +48,11 @@ export class Node extends Connection {
     if (!this.#pipeline?.isUsable()) this.#pipeline = isAlone ? undefined : new Pipeline(this);
     return this.#pipeline;
   }
+}
+
+function ownersIn(quorum: number, replicas: number): number {
+  const word = words("QuorumSize").get(quorum) ?? "quorum";
+  return word === "all" ? replicas : word === "quorum" ? Math.floor(replicas / 2) + 1 : quorum;
 }
 
 function shuffled(addresses: string[]): string[] {
@@ -75,6 +83,7 @@ export class Cluster {
     private readonly endpoints: string[],
     private readonly credentials: Credentials,
     private readonly discover: boolean,
+    readonly log: Log,
   ) {
     this.#add(endpoints);
     this.current = this.after();
@@ -97,6 +106,33 @@ export class Cluster {
     return hinted && hinted !== node ? hinted : (order[(order.indexOf(node as Node) + 1) % order.length] as Node);
   }
 
+  /** Later calls begin at this node. */
+  moveTo(node: Node, reason: string): void {
+    const left = this.current;
+    this.current = node;
+    if (left !== node && !this.isClosed)
+      this.log("info", `leaving node ${left.address} for ${node.address}: ${reason}`);
+  }
+
+  /**
+   * Tells a silent node from a slow cluster or link. It asks `node` for its state, and after `graceMs` the next two.
+   * If one of those answers, and `node` does not soon after, it returns that one. Later calls begin there.
+   */
+  async replaceIfSilent(node: Node, graceMs: number): Promise<Node | undefined> {
+    const own = this.#startLookup(node, "", REFRESH_TIMEOUT_MS);
+    const answersIn = async (ms: number): Promise<boolean> => (await own.done.waitFor(ms)) && !own.failure;
+    if (await answersIn(graceMs)) return undefined;
+    const [began, next] = [now(), this.after(node)];
+    const asked = [next, this.after(next)].map((each) =>
+      this.lookUp(each, "", REFRESH_TIMEOUT_MS, { deadline: Infinity }).then(() => each),
+    );
+    const first = await Promise.any(asked).catch(() => node);
+    if (first === node || (await answersIn(Math.min(now() - began, graceMs)))) return undefined;
+    node.isVerified = false;
+    if (this.current === node) this.moveTo(first, "it is silent");
+    return first;
+  }
+
   /** Reserves `count` sequence numbers, and returns the first. */
   newRequestId(count = 1): RequestId {
     this.#sequence += count;
@@ -105,17 +141,19 @@ export class Cluster {
   }
 
   /** Verifies the node, and learns the keyspace if it exists. Concurrent calls share one request. */
-  async lookUp(node: Node, keyspace: string, ms: number, deadline: number): Promise<void> {
+  async lookUp(node: Node, keyspace: string, ms: number, caller: Interruptible & { deadline: number }): Promise<void> {
     const lookup = this.#startLookup(node, keyspace, ms);
-    if (!(await lookup.done.waitFor(Math.min(ms, deadline - now())))) {
-      throw new Failure(Code.DEADLINE_EXCEEDED, `node ${node.address}: no answer in time`, { sent: false });
+    if (!(await lookup.done.waitFor(Math.min(ms, caller.deadline - now()), caller))) {
+      throw Failure.ofSilence(node.address).unsent();
     }
     if (lookup.failure) throw lookup.failure instanceof Failure ? lookup.failure.unsent() : lookup.failure;
   }
 
   remember({ name, policy, policy_epoch }: KeyspaceState): void {
     const [isQuorum, routesByTag] = [policy.replication === REPLICATION_QUORUM, policy.routing !== ROUTING_WHOLE];
-    this.keyspaces.set(name, { isQuorum, routesByTag, policyEpoch: policy_epoch });
+    const { read_quorum, write_quorum, replicas } = policy;
+    const quorumsOverlap = ownersIn(read_quorum, replicas) + ownersIn(write_quorum, replicas) > replicas;
+    this.keyspaces.set(name, { isQuorum, quorumsOverlap, routesByTag, policyEpoch: policy_epoch });
   }
 
   close(): void {

@@ -1,6 +1,6 @@
 import * as grpc from "@grpc/grpc-js";
 import type { Credentials } from "./credentials";
-import { Code, Failure } from "./failure";
+import { Code, Failure, type Interruptible } from "./failure";
 import { type Fields, METHODS, type Method, type PipelineResponse, type WatchResponse } from "./messages";
 
 const LOOPBACK = /^(localhost|127(\.\d+){3}|\[::1\]):/;
@@ -36,7 +36,12 @@ export class Connection {
   }
 
   /** A streaming method can be called too, if it returns one message. */
-  call<Response>({ path, encode, decode }: Method<Response>, request: Fields, ms: number): Promise<Response> {
+  call<Response>(
+    { path, encode, decode }: Method<Response>,
+    request: Fields,
+    ms: number,
+    caller: Interruptible = {},
+  ): Promise<Response> {
     return new Promise((resolve, reject) => {
       const [metadata, options] = [this.credentials.metadata(), { deadline: Date.now() + Math.ceil(ms) }];
       const call = this.#open().makeUnaryRequest(path, encode, decode, request, metadata, options, (error, answer) => {
@@ -45,6 +50,10 @@ export class Connection {
         else resolve(answer as Response);
       });
       this.#calls.add(call);
+      caller.interrupt = (why) => {
+        reject(why);
+        if (this.#calls.has(call)) call.cancel();
+      };
     });
   }
 

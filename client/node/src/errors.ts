@@ -25,6 +25,8 @@ export class ConditionFalseError extends NotDoneError {
   currentVersion: string | null = null;
   /** Also null above 2048 bytes, and after a retry. */
   currentValue: string | null = null;
+  /** The same as bytes, for a value that is not UTF-8. */
+  currentValueBuffer: Buffer | null = null;
 }
 
 /** Others held the lock, or were queued for it, until the wait ended. */
@@ -56,6 +58,17 @@ export class UnknownOutcomeError extends QuorateError {
   retry<T = unknown>(): Promise<T> {
     return this.#repeat ? (this.#repeat() as Promise<T>) : Promise.reject(this);
   }
+}
+
+/** @internal Keeps the reason and the cause of `error`. */
+export function unknownAfter(
+  error: QuorateError,
+  message: string,
+  requestId?: string | null,
+  repeat?: () => Promise<unknown>,
+): UnknownOutcomeError {
+  const unknown = new UnknownOutcomeError(message, error.reason, requestId, repeat);
+  return "cause" in error ? Object.assign(unknown, { cause: error.cause }) : unknown;
 }
 
 /** Some operations of a batch failed, and the others are done. Each of `results` has its own `error`. */

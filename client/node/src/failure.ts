@@ -31,6 +31,11 @@ const SETTLING = [
   "KEY_NOT_FOUND",
 ];
 
+/** Whatever it waits for sets `interrupt`, which ends that wait with a failure, and does nothing afterwards. */
+export interface Interruptible {
+  interrupt?: (why: Failure) => void;
+}
+
 /** It never leaves the library, so it is no Error, whose stack trace would slow down every get of an absent key. */
 export class Failure {
   readonly detail: ErrorDetail | null;
@@ -54,6 +59,10 @@ export class Failure {
   /** The library's own refusal of a request that it has not sent. */
   static refusal(code: Code, reason: string, text: string): Failure {
     return new Failure(code, text, { reason, sent: false });
+  }
+
+  static ofSilence(address: string): Failure {
+    return new Failure(Code.DEADLINE_EXCEEDED, `node ${address}: no answer in time`);
   }
 
   static ofRpc(address: string, { code, details, metadata }: StatusObject): Failure {
@@ -110,7 +119,8 @@ export class Failure {
     error.operation = Object.hasOwn(detail, "operation") ? detail.operation : null;
     if (error instanceof ConditionFalseError) {
       error.currentVersion = versionOf(detail.current_version);
-      error.currentValue = Object.hasOwn(detail, "current_value") ? toBuffer(detail.current_value).toString() : null;
+      error.currentValueBuffer = Object.hasOwn(detail, "current_value") ? toBuffer(detail.current_value) : null;
+      error.currentValue = error.currentValueBuffer?.toString() ?? null;
     }
     return error;
   }

@@ -5,7 +5,9 @@
  *     await orders.put("cart", "2 apples", { ttlMs: 60_000 });
  *     console.log(await orders.get("cart"));
  */
+export type { CallOptions } from "./abort";
 export { Client, type ConnectOptions, connect, type Policy } from "./client";
+export { connectFromEnv, type EnvOptions } from "./environment";
 export {
   BatchError,
   ConditionFalseError,
@@ -15,8 +17,17 @@ export {
   QuorateError,
   UnknownOutcomeError,
 } from "./errors";
-export { Keyspace, type KeyspaceOptions, type QuorumSize, type ReadMode, type ScanOptions } from "./keyspace";
+export {
+  Keyspace,
+  type KeyspaceOptions,
+  type Page,
+  type PageOptions,
+  type QuorumSize,
+  type ReadMode,
+  type ScanOptions,
+} from "./keyspace";
 export { Lock, type LockOptions } from "./lock";
+export type { Logger } from "./log";
 export { type Condition, type Data, type Operation, op, type PutOptions } from "./op";
 export type { Entry, Receipt, Result, WatchEvent } from "./results";
 export { Session } from "./session";

@@ -1,10 +1,18 @@
 // Locks. Their keys and their queue are those of the C++ library and of kvctl: docs/using/locks.md.
 import { inspect } from "node:util";
+import { type CallOptions, onAbort } from "./abort";
 import { Call, requestIdText } from "./call";
-import { ConditionFalseError, LockTimeoutError, NotDoneError, QuorateError, UnknownOutcomeError } from "./errors";
+import {
+  ConditionFalseError,
+  LockTimeoutError,
+  NotDoneError,
+  QuorateError,
+  UnknownOutcomeError,
+  unknownAfter,
+} from "./errors";
 import type { Keyspace } from "./keyspace";
 import { isTransient, Lease } from "./lease";
-import { checkOptions, type Data, type Operation, op, toBytes } from "./op";
+import { checkOptions, type Data, type Operation, op, signalIn, toBytes, toList } from "./op";
 import type { Entry, Result } from "./results";
 import { transact } from "./transaction";
 import { backoff, now, sleep } from "./waiting";
@@ -47,6 +55,9 @@ export class Lock {
     [this.token, this.key, this.signal] = [lease.token, lease.key, lease.lost];
     this.#keyspace = keyspace;
     this.#lease = lease;
+    this.signal.addEventListener("abort", () =>
+      keyspace.cluster.log("warn", `the lock ${JSON.stringify(String(this.key))} in keyspace ${keyspace.name} is lost`),
+    );
   }
 
   /** It reads the clock, so it is right after a pause. Another pause may follow the check: see `commit`. */
@@ -64,19 +75,20 @@ export class Lock {
    * Applies operations on any keys of the keyspace, all or none, and only if the key still has this token. No clock is
    * involved. If the lock is lost, it throws ConditionFalseError with `operation` null.
    */
-  async commit(operations: Iterable<Operation>): Promise<Result[]> {
-    return this.#commit([...operations, op.check(this.key, { ifVersion: this.token })], null);
+  async commit(operations: Iterable<Operation>, options?: CallOptions): Promise<Result[]> {
+    const check = op.check(this.key, { ifVersion: this.token });
+    return this.#commit([...toList("operations", operations), check], null, signalIn(options));
   }
 
-  async #commit(operations: Operation[], requestId: string | null): Promise<Result[]> {
+  async #commit(operations: Operation[], requestId: string | null, signal?: AbortSignal): Promise<Result[]> {
     const { cluster, name, timeoutMs } = this.#keyspace;
     const steps = operations.map((operation): [string, Operation] => [name, operation]);
     try {
-      return await transact(cluster, steps, (results) => results.slice(0, -1), { timeoutMs, requestId });
+      return await transact(cluster, steps, (results) => results.slice(0, -1), { timeoutMs, requestId, signal });
     } catch (error) {
       if (error instanceof UnknownOutcomeError && error.canRetry) {
         const again = error.requestId;
-        throw new UnknownOutcomeError(error.message, error.reason, again, () => this.#commit(operations, again));
+        throw unknownAfter(error, error.message, again, () => this.#commit(operations, again));
       }
       if (!(error instanceof ConditionFalseError && error.operation === steps.length - 1)) throw error;
       this.#lease.lose();
@@ -105,6 +117,7 @@ export class Waiter {
     private readonly keyspace: Keyspace,
     name: Data,
     private readonly options: LockOptions,
+    private readonly signal: AbortSignal | undefined,
   ) {
     checkOptions(options, ["ttlMs", "waitMs", "signal", "value"]);
     const { ttlMs = 10_000, waitMs = Infinity, value = "" } = options;
@@ -126,7 +139,7 @@ export class Waiter {
 
   /** After an abort, the rest of the work goes on in the background. */
   run(): Promise<Lock> {
-    const { signal } = this.options;
+    const { signal } = this;
     signal?.throwIfAborted();
     return new Promise((resolve, reject) => {
       const stop = (): void => {
@@ -134,10 +147,14 @@ export class Waiter {
         this.#interrupt?.();
         reject(signal?.reason);
       };
-      signal?.addEventListener("abort", stop);
+      const stopListening = onAbort(signal, stop);
       void this.#acquire()
-        .then((lock) => (signal?.aborted ? void lock.release() : resolve(lock)), reject)
-        .finally(() => signal?.removeEventListener("abort", stop));
+        .finally(stopListening)
+        .then((lock) => {
+          if (!signal?.aborted) return resolve(lock);
+          stop();
+          void lock.release();
+        }, reject);
     });
   }
 
@@ -202,7 +219,7 @@ export class Waiter {
   }
 
   async #take(key: Buffer, value: Buffer, ttlMs: number): Promise<Lease | undefined> {
-    this.options.signal?.throwIfAborted();
+    this.signal?.throwIfAborted();
     const lease = new Lease(this.keyspace, key, value, ttlMs);
     this.#interrupt = () => void lease.release();
     try {

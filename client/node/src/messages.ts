@@ -82,7 +82,7 @@ export interface PipelineResponse {
 }
 export interface KeyspaceState {
   name: string;
-  policy: { replication: number; routing: number };
+  policy: { replication: number; routing: number; replicas: number; read_quorum: number; write_quorum: number };
   policy_epoch: Long;
 }
 export interface ClusterState {

@@ -1,4 +1,5 @@
 import { inspect } from "node:util";
+import { type CallOptions, checkSignal } from "./abort";
 import { type Fields, toLong } from "./messages";
 
 /** Text is stored as UTF-8, and a number in decimal. */
@@ -40,8 +41,55 @@ const PUT_OPTIONS = [...CONDITIONS, "ttlMs", "context"];
 export function checkOptions(options: object, known: readonly string[]): void {
   if (typeof options !== "object" || options === null)
     throw new TypeError(`options must be an object, not ${inspect(options)}`);
+  checkSignal(options);
   for (const name in options) {
     if (!known.includes(name)) throw new TypeError(`there is no option ${name}; there are ${known.join(", ")}`);
+  }
+}
+
+/** For a call whose only option is `signal`. As a callback of Array.map, it gets an index instead. */
+export function signalIn(options: CallOptions = {}): AbortSignal | undefined {
+  if (typeof options !== "number") checkOptions(options, ["signal"]);
+  return options.signal;
+}
+
+export function definedIn<Options extends object>(options: Options): Options {
+  return Object.fromEntries(Object.entries(options).filter(([, value]) => value !== undefined)) as Options;
+}
+
+export function checkCount(what: string, count: number): number {
+  if (Number.isSafeInteger(count) && count > 0) return count;
+  throw new RangeError(`${what} must be a whole number above 0, not ${inspect(count)}`);
+}
+
+/** Text and bytes are iterable too, but deleteMany("ab") must not delete "a" and "b". */
+export function toList<T>(what: string, items: Iterable<T>): T[] {
+  if (typeof items === "object" && items?.[Symbol.iterator] && !ArrayBuffer.isView(items)) return [...items];
+  throw new TypeError(`${what} must be an array or another iterable, not ${inspect(items, { depth: 0 })}`);
+}
+
+export function toPairs<Pair>(what: string, pairs: Iterable<Pair>): Pair[] {
+  const listed = toList(what, pairs);
+  const wrong = listed.findIndex((pair) => !Array.isArray(pair) || pair.length < 2);
+  if (wrong >= 0) throw new TypeError(`${what}[${wrong}] must be an array of two elements`);
+  return listed;
+}
+
+export function toJson(value: unknown): string {
+  try {
+    const text = JSON.stringify(value);
+    if (text !== undefined) return text;
+  } catch (cause) {
+    throw new TypeError(`value cannot be written as JSON: ${(cause as Error).message}`, { cause });
+  }
+  throw new TypeError(`value cannot be written as JSON: it is ${inspect(value)}`);
+}
+
+export function fromJson<T>(key: Data, text: string | null): T | null {
+  try {
+    return text === null ? null : JSON.parse(text);
+  } catch (cause) {
+    throw new SyntaxError(`the value of the key ${inspect(key)} is not JSON`, { cause });
   }
 }
 
@@ -108,7 +156,8 @@ function operation(kind: Operation["kind"], name: Data, fields: Fields, options:
 /** Operations for batches, transactions and Keyspace.execute. Keyspace documents their arguments. */
 export const op = {
   get(key: Data, options?: never): Operation {
-    if (Object.keys(options ?? {}).length > 0) throw new TypeError("a get takes no options; use Keyspace.withOptions");
+    const [name] = Object.keys(options ?? {});
+    if (name !== undefined) throw new TypeError(`a get has no option ${name}; use Keyspace.withOptions`);
     return operation("get", key, {});
   },
 

@@ -1,6 +1,6 @@
 import type { ClientDuplexStream, Metadata } from "@grpc/grpc-js";
 import type { Connection } from "./connection";
-import { Code, Failure } from "./failure";
+import { Code, Failure, type Interruptible } from "./failure";
 import { type Fields, type PipelineResponse, type SessionToken, type SingleResponse, toNumber } from "./messages";
 import type { Operation } from "./op";
 import { now, startTimer } from "./waiting";
@@ -49,18 +49,24 @@ export class Pipeline {
   }
 
   /** While the node answers other operations, this one waits until `deadline`: it is queued, not lost. */
-  send(operation: Operation, request: Fields, silenceMsMax: number, deadline: number): Promise<SingleResponse> {
+  send(
+    operation: Operation,
+    request: Fields,
+    call: Interruptible & { ms: number; deadline: number },
+  ): Promise<SingleResponse> {
+    const { ms: silenceMsMax, deadline } = call;
     return new Promise((resolve, reject) => {
       const pending: Pending = { id: ++this.#lastId, operation, request, resolve, reject };
+      const giveUp = (why: Failure): void => {
+        clearTimeout(pending.timer);
+        this.#unsent.delete(pending.id);
+        reject(this.#sent.delete(pending.id) ? why : why.unsent());
+      };
+      call.interrupt = giveUp;
       const onTimer = (): void => {
         const left = Math.min(deadline, this.#heardAt + silenceMsMax) - now();
-        if (left > 0) {
-          pending.timer = startTimer(left, onTimer);
-          return;
-        }
-        this.#unsent.delete(pending.id);
-        const text = `node ${this.#connection.address}: no answer in time`;
-        reject(new Failure(Code.DEADLINE_EXCEEDED, text, { sent: this.#sent.delete(pending.id) }));
+        if (left > 0) pending.timer = startTimer(left, onTimer);
+        else giveUp(Failure.ofSilence(this.#connection.address));
       };
       pending.timer = startTimer(silenceMsMax, onTimer);
       this.#unsent.set(pending.id, pending);

@@ -1,4 +1,5 @@
 // Transactions: a list of steps, or a function that runs until its reads are valid.
+import { abortedError, type CallOptions } from "./abort";
 import { resultsOfAtomic } from "./batch";
 import { Call, isWorthTrying } from "./call";
 import type { Cluster } from "./cluster";
@@ -10,10 +11,12 @@ import {
   checkOperation,
   checkOptions,
   type Data,
+  fromJson,
   type Operation,
   op,
   type PutOptions,
   toBytes,
+  toJson,
 } from "./op";
 import type { Result } from "./results";
 import { now, sleep } from "./waiting";
@@ -24,6 +27,9 @@ const RERUN_PAUSE_MS_MAX = 16;
 /** A keyspace or its name. */
 export type Named = string | Keyspace;
 type Step = [keyspace: string, operation: Operation];
+type Ttl = Pick<PutOptions, "ttlMs">;
+/** `value` is what the key has afterwards, and `ttlMs` is that of the operation. */
+type Write = Ttl & { keyspace: string; operation: Operation; value: Buffer | null };
 type Read = (keyspace: string, key: Buffer, timeoutMs: number) => Promise<Result>;
 
 export function nameOf(keyspace: Named): string {
@@ -38,7 +44,7 @@ export async function transact<T>(
   cluster: Cluster,
   steps: Step[],
   convert: (results: Result[]) => T,
-  options: { timeoutMs: number; retryTimeoutMs?: number; requestId?: string | null },
+  options: CallOptions & { timeoutMs: number; retryTimeoutMs?: number; requestId?: string | null },
 ): Promise<T> {
   if (!steps[0]) return convert([]);
   const operations = steps.map(([, operation]) => checkOperation(operation));
@@ -46,13 +52,13 @@ export async function transact<T>(
     keyspace: steps[0][0],
     writes: operations.some((operation) => operation.writes),
     requestId: options.requestId,
+    signal: options.signal,
     size: operations.reduce((sum, operation) => sum + operation.size, 0),
   });
   const fields = steps.map(([keyspace, operation]) => ({ [operation.kind]: operation.fields, keyspace }));
   const timeoutMs = options.retryTimeoutMs ?? options.timeoutMs;
   const results = await call.run(
-    async (header) =>
-      resultsOfAtomic(operations, await call.node.call(METHODS.transact, { header, operations: fields }, call.ms)),
+    async (header) => resultsOfAtomic(operations, await call.send(METHODS.transact, { header, operations: fields })),
     (requestId) => transact(cluster, steps, convert, { timeoutMs, requestId }),
   );
   return convert(results);
@@ -68,9 +74,12 @@ export class Transaction {
   readonly #deadline: number;
   // These two are by keyspace and key.
   readonly #reads = new Map<string, [keyspace: string, key: Buffer, read: Result]>();
-  readonly #writes = new Map<string, Step>();
+  readonly #writes = new Map<string, Write>();
   readonly #checks: Step[] = [];
   #failedRead: unknown;
+  /** Increments and touches that wait for their read. */
+  #pendingWrites = 0;
+  #hasEnded = false;
 
   private constructor(read: Read, deadline: number) {
     this.#read = read;
@@ -83,33 +92,63 @@ export class Transaction {
   }
 
   async getBuffer(keyspace: Named, key: Data): Promise<Buffer | null> {
-    const [name, bytes] = [nameOf(keyspace), toBytes("key", key)];
-    const where = placeOf(name, bytes);
-    const write = this.#writes.get(where);
-    if (write) return (write[1].fields.value as Buffer | undefined) ?? null;
-    if (!this.#reads.has(where)) {
-      const read = await this.#read(name, bytes, this.#deadline - now()).catch((error) => {
-        this.#failedRead = error;
-        throw error;
-      });
-      // Of two concurrent reads of one key, both return the one that is checked.
-      if (!this.#reads.has(where)) this.#reads.set(where, [name, bytes, read]);
-    }
-    return this.#reads.get(where)?.[2].valueBuffer ?? null;
+    const [name, bytes] = [this.#nameOf(keyspace), toBytes("key", key)];
+    const write = this.#writes.get(placeOf(name, bytes));
+    return write ? write.value : (await this.#readOnce(name, bytes)).valueBuffer;
   }
 
-  put(keyspace: Named, key: Data, value: Data, options: Pick<PutOptions, "ttlMs"> = {}): void {
+  async getJson<T = unknown>(keyspace: Named, key: Data): Promise<T | null> {
+    return fromJson(key, await this.get(keyspace, key));
+  }
+
+  put(keyspace: Named, key: Data, value: Data, options: Ttl = {}): void {
     checkOptions(options, ["ttlMs"]);
-    this.#write(nameOf(keyspace), op.put(key, value, options));
+    const operation = op.put(key, value, options);
+    this.#write(this.#nameOf(keyspace), operation, operation.fields.value as Buffer, options);
+  }
+
+  putJson(keyspace: Named, key: Data, value: unknown, options?: Ttl): void {
+    this.put(keyspace, key, toJson(value), options);
   }
 
   delete(keyspace: Named, key: Data): void {
-    this.#write(nameOf(keyspace), op.delete(key));
+    this.#write(this.#nameOf(keyspace), op.delete(key), null, {});
+  }
+
+  /** Like Keyspace.increment. It reads the key as `get` does, so it must be awaited. */
+  increment(keyspace: Named, key: Data, delta?: number, options?: Ttl): Promise<number>;
+  increment(keyspace: Named, key: Data, delta: bigint, options?: Ttl): Promise<bigint>;
+  async increment(keyspace: Named, key: Data, delta: number | bigint = 1, options: Ttl = {}): Promise<number | bigint> {
+    const [name, bytes] = [this.#nameOf(keyspace), op.increment(key, delta, options).key];
+    return this.#change(name, bytes, (value, write, read) => {
+      const sum = numberIn(bytes, value) + BigInt(delta);
+      if (!fits(sum)) throw new NotDoneError(`the sum for the key ${bytes} exceeds 64 bits`, "NUMBER_OVERFLOW");
+      if (typeof delta === "number" && !Number.isSafeInteger(Number(sum))) {
+        throw new RangeError(`the sum ${sum} needs a bigint: pass delta as one`);
+      }
+      const ttl = value === null ? options : { ttlMs: write ? write.ttlMs : (read?.ttlMs ?? Infinity) };
+      const onlyAdds = read && (!write || write.operation.kind === "increment");
+      const total = onlyAdds ? sum - numberIn(bytes, read.valueBuffer) : undefined;
+      const operation = total !== undefined && fits(total) ? op.increment(bytes, total, ttl) : op.put(bytes, sum, ttl);
+      this.#write(name, operation, toBytes("sum", sum), ttl);
+      return typeof delta === "number" ? Number(sum) : sum;
+    });
+  }
+
+  /** Like Keyspace.touch. It reads the key as `get` does, so it must be awaited. */
+  async touch(keyspace: Named, key: Data, options: Ttl = {}): Promise<boolean> {
+    checkOptions(options, ["ttlMs"]);
+    const [name, touch] = [this.#nameOf(keyspace), op.touch(key, options)];
+    return this.#change(name, touch.key, (value, write) => {
+      const onlyTouches = !write || write.operation.kind === "touch";
+      if (value) this.#write(name, onlyTouches ? touch : op.put(touch.key, value, options), value, options);
+      return value !== null;
+    });
   }
 
   /** Ends the transaction with ConditionFalseError unless the condition holds before its writes. */
   check(keyspace: Named, key: Data, condition: Condition): void {
-    this.#checks.push([nameOf(keyspace), op.check(key, condition)]);
+    this.#checks.push([this.#nameOf(keyspace), op.check(key, condition)]);
   }
 
   /** @internal */
@@ -118,13 +157,15 @@ export class Transaction {
     read: Read,
     work: (transaction: Transaction) => T | Promise<T>,
     timeoutMs: number,
+    signal: AbortSignal | undefined,
   ): Promise<T> {
     const deadline = now() + timeoutMs;
     for (let runs = 1; ; runs++) {
-      const done = await new Transaction(read, deadline).#runOnce(cluster, work, timeoutMs);
+      if (signal?.aborted) throw abortedError(signal);
+      const done = await new Transaction(read, deadline).#runOnce(cluster, work, timeoutMs, signal);
       if (done) return done.returned;
       const pause = Math.random() * Math.min(runs, RERUN_PAUSE_MS_MAX);
-      if (!isWorthTrying(pause, deadline)) {
+      if (!isWorthTrying(pause, deadline, timeoutMs)) {
         const text = `other writes changed what the transaction had read in each of its ${runs} runs`;
         throw new NotDoneError(text, "CONFLICT");
       }
@@ -132,19 +173,58 @@ export class Transaction {
     }
   }
 
-  #write(keyspace: string, operation: Operation): void {
-    this.#writes.set(placeOf(keyspace, operation.key), [keyspace, operation]);
+  /** Every use begins with this. */
+  #nameOf(keyspace: Named): string {
+    if (this.#hasEnded) throw new TypeError("the transaction's function has returned; is an await missing in it?");
+    return nameOf(keyspace);
   }
 
-  /** Each read becomes a condition, on the key's write if there is one. Writes go first, which is cheaper. */
-  #steps(writes: Map<string, Step>): Step[] {
-    const steps = new Map(writes);
+  async #readOnce(keyspace: string, key: Buffer): Promise<Result> {
+    const where = placeOf(keyspace, key);
+    if (!this.#reads.has(where)) {
+      const read = await this.#read(keyspace, key, this.#deadline - now()).catch((error) => {
+        this.#failedRead = error;
+        throw error;
+      });
+      // Of two concurrent reads of one key, both return the one that is checked.
+      if (!this.#reads.has(where)) this.#reads.set(where, [keyspace, key, read]);
+    }
+    return this.#reads.get(where)?.[2] as Result;
+  }
+
+  /** Nothing comes between the look at the key and `change`, so concurrent increments add up. */
+  async #change<T>(
+    keyspace: string,
+    key: Buffer,
+    change: (value: Buffer | null, write?: Write, read?: Result) => T,
+  ): Promise<T> {
+    const where = placeOf(keyspace, key);
+    if (!this.#writes.has(where) && !this.#reads.has(where)) {
+      this.#pendingWrites++;
+      await this.#readOnce(keyspace, key); // its failure ends the run
+      this.#pendingWrites--;
+    }
+    const [write, read] = [this.#writes.get(where), this.#reads.get(where)?.[2]];
+    return change(write ? write.value : (read?.valueBuffer ?? null), write, read);
+  }
+
+  #write(keyspace: string, operation: Operation, value: Buffer | null, { ttlMs }: Ttl): void {
+    this.#writes.set(placeOf(keyspace, operation.key), { keyspace, operation, value, ttlMs });
+  }
+
+  /** Each read becomes a condition, on the key's write if that takes one. Writes go first, which is cheaper. */
+  #steps(writes: Map<string, Write>): Step[] {
+    const steps = new Map<string, Step>(
+      [...writes].map(([where, write]) => [where, [write.keyspace, write.operation]]),
+    );
+    const checks: Step[] = [];
     for (const [where, [keyspace, key, read]] of this.#reads) {
       const [check, write] = [op.check(key, { ifVersion: read.version }), steps.get(where)?.[1]];
       const hasEffect = write && (write.kind === "put" || read.existed);
-      steps.set(where, [keyspace, hasEffect ? { ...write, fields: { ...write.fields, ...check.fields } } : check]);
+      if (write?.kind === "increment") checks.push([keyspace, check]);
+      else steps.set(where, [keyspace, hasEffect ? { ...write, fields: { ...write.fields, ...check.fields } } : check]);
     }
-    return [...steps.values()];
+    return [...steps.values(), ...checks];
   }
 
   /** Returns nothing if a key that the function read has changed. */
@@ -152,16 +232,20 @@ export class Transaction {
     cluster: Cluster,
     work: (transaction: Transaction) => T | Promise<T>,
     retryTimeoutMs: number,
+    signal: AbortSignal | undefined,
   ): Promise<{ returned: T } | undefined> {
     const send = <R>(steps: Step[], returned: R): Promise<R> =>
-      transact(cluster, steps, () => returned, { timeoutMs: this.#deadline - now(), retryTimeoutMs });
+      transact(cluster, steps, () => returned, { timeoutMs: this.#deadline - now(), retryTimeoutMs, signal });
     let steps: Step[] | undefined;
     try {
       const returned = await work(this);
+      this.#hasEnded = true;
       if (this.#failedRead) throw this.#failedRead;
+      if (this.#pendingWrites > 0) throw new TypeError("the transaction's function must await increment and touch");
       steps = this.#steps(this.#writes);
       return { returned: await send([...steps, ...this.#checks], returned) };
     } catch (error) {
+      this.#hasEnded = true;
       if (steps && error instanceof QuorateError) {
         if (!(error instanceof NotDoneError)) throw error;
         if (error.operation !== null && error.operation < steps.length) return undefined;
@@ -181,4 +265,15 @@ export class Transaction {
 
 function placeOf(keyspace: string, key: Buffer): string {
   return `${keyspace}/${key.toString("latin1")}`;
+}
+
+function fits(number: bigint): boolean {
+  return BigInt.asIntN(64, number) === number;
+}
+
+/** As on a node, only the text that an increment would write is a number: "7", not "07", "+7" or "-0". */
+function numberIn(key: Buffer, value: Buffer | null): bigint {
+  const text = value?.toString("latin1") ?? "0";
+  if (/^(0|-?[1-9]\d{0,18})$/.test(text) && fits(BigInt(text))) return BigInt(text);
+  throw new NotDoneError(`the value of the key ${key} is not a 64-bit integer in decimal`, "NOT_A_NUMBER");
 }

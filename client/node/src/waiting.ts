@@ -1,4 +1,5 @@
 // Times are milliseconds of a steady clock.
+import type { Failure, Interruptible } from "./failure";
 
 // A longer timer would fire at once.
 const TIMER_MS_MAX = 2 ** 31 - 1;
@@ -17,8 +18,8 @@ export function backoff(failures: number): number {
   return ((1 + Math.random()) / 2) * BACKOFF_MS * 2 ** Math.min(failures, BACKOFF_DOUBLINGS_MAX);
 }
 
-export function sleep(ms: number): Promise<unknown> {
-  return new Promise((resolve) => startTimer(ms, () => resolve(undefined)));
+export function sleep(ms: number, caller?: Interruptible): Promise<unknown> {
+  return new Signal().waitFor(ms, caller);
 }
 
 /** A flag that can be waited for. */
@@ -32,16 +33,18 @@ export class Signal {
   }
 
   /** Returns false if the time passes first. */
-  waitFor(ms: number): Promise<boolean> {
+  waitFor(ms: number, caller: Interruptible = {}): Promise<boolean> {
     if (this.isSet) return Promise.resolve(true);
-    return new Promise((resolve) => {
-      const wake = (): void => {
+    return new Promise((resolve, reject) => {
+      const wake = (why?: Failure): void => {
         clearTimeout(timer);
         this.#waiters.delete(wake);
-        resolve(this.isSet);
+        if (why) reject(why.unsent());
+        else resolve(this.isSet);
       };
       const timer = startTimer(ms, wake);
       this.#waiters.add(wake);
+      caller.interrupt = wake;
     });
   }
 }

@@ -1,9 +1,11 @@
+import { abortedError, type CallOptions } from "./abort";
 import { Call } from "./call";
 import type { Cluster } from "./cluster";
 import { NotDoneError } from "./errors";
 import { Code, Failure } from "./failure";
 import { type Fields, toBuffer, type WatchResponse } from "./messages";
 import type { Data } from "./op";
+import type { RangeOptions } from "./range";
 import { eventsOf, type WatchEvent } from "./results";
 import { now, Signal, startTimer } from "./waiting";
 
@@ -15,18 +17,13 @@ const STALL_MS_MAX = 10_000;
 const WATCHES_MAX = 900;
 
 /** Without a key, a prefix, a range or a routing key, the whole keyspace is watched. */
-export interface WatchOptions {
+export interface WatchOptions extends RangeOptions, CallOptions {
   key?: Data;
-  prefix?: Data;
-  begin?: Data;
-  end?: Data;
-  routingKey?: Data;
   /** Skips the current state. */
   fromNow?: boolean;
   resumeToken?: Uint8Array;
   /** If changes are missing, the watch fails with CHANGES_GONE instead of sending "reset". */
   failOnGap?: boolean;
-  keysOnly?: boolean;
 }
 
 /**
@@ -40,6 +37,7 @@ export class Watch implements AsyncIterable<WatchEvent> {
   stalledPartitions: number[] = [];
   readonly #newCall: () => Call;
   readonly #request: Fields;
+  readonly #signal: AbortSignal | undefined;
   // The next one is last.
   #events: WatchEvent[] = [];
   #awaitsReady: boolean;
@@ -51,8 +49,9 @@ export class Watch implements AsyncIterable<WatchEvent> {
   #stream: { cancel(): void; readOn(): void } | undefined;
 
   /** @internal */
-  constructor(cluster: Cluster, keyspace: string, request: Fields, timeoutMs: number) {
-    this.#newCall = () => new Call(cluster, timeoutMs, { keyspace });
+  constructor(cluster: Cluster, keyspace: string, request: Fields, timeoutMs: number, signal?: AbortSignal) {
+    this.#signal = signal;
+    this.#newCall = () => new Call(cluster, timeoutMs, { keyspace, signal });
     this.#request = request;
     this.resumeToken = request.resume_token as Buffer;
     this.#awaitsReady = Boolean(request.from_now) && this.resumeToken.length === 0;
@@ -66,6 +65,8 @@ export class Watch implements AsyncIterable<WatchEvent> {
 
   /** Returns the next event, or null if the time passes or the watch is closed. */
   async next(timeoutMs = Infinity): Promise<WatchEvent | null> {
+    if (typeof (timeoutMs ?? 0) !== "number")
+      throw new TypeError("timeoutMs must be a number; a signal is an option of the watch");
     if (!(await this.#until(() => this.#events.length > 0, now() + timeoutMs))) return null;
     const event = this.#events.pop() ?? null;
     if (this.#events.length === 0) {
@@ -94,7 +95,8 @@ export class Watch implements AsyncIterable<WatchEvent> {
 
   async #until(isMet: () => boolean, deadline: number): Promise<boolean> {
     if (!this.#call && !this.#isClosed) void this.#run();
-    while (!this.#isClosed && !isMet()) {
+    while (!this.#isClosed && (this.#signal?.aborted || !isMet())) {
+      if (this.#signal?.aborted) throw abortedError(this.#signal);
       if (this.#error) throw this.#error;
       if (!(await this.#changed.waitFor(deadline - now()))) return false;
     }
@@ -114,8 +116,10 @@ export class Watch implements AsyncIterable<WatchEvent> {
         throw new NotDoneError(`a client may have ${WATCHES_MAX} open watches; use another`, "QUEUE_FULL");
       }
       await call.run(async ({ timeout_ms: _, ...header }) => {
+        call.interrupt = () => this.#notify();
         // It reads at most one message ahead of the program.
         await this.#until(() => this.#events.length === 0, Infinity);
+        if (this.#signal?.aborted) throw abortedError(this.#signal);
         if (!this.#isClosed) await this.#read(call, header);
       });
     } catch (error) {
@@ -158,6 +162,7 @@ export class Watch implements AsyncIterable<WatchEvent> {
         else if (this.#events.length > 0) stream.pause();
         else readOn();
       });
+      call.interrupt = end;
       this.#stream = { cancel: end, readOn };
       readOn(Math.min(call.ms, SILENCE_MS_MAX));
     });

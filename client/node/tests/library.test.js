@@ -6,9 +6,7 @@ const { test } = require("node:test");
 const { setImmediate } = require("node:timers/promises");
 const { BatchError, ConditionFalseError, LockLostError, LockTimeoutError, Session, connect, op } = require("..");
 const { RetryBudget } = require("../dist/retry_budget");
-
-const NODE = process.env.QUORATE_NODE;
-const PATIENCE_MS = 60_000;
+const { NODE, PATIENCE_MS, testKeys } = require("./fixtures");
 
 test("the retry budget delays a flood of one keyspace until its calls succeed", () => {
   const [budget, size] = [new RetryBudget(), 16 << 20];
@@ -18,21 +16,6 @@ test("the retry budget delays a flood of one keyspace until its calls succeed", 
   for (let success = 0; success < 9; success++) budget.noteSuccess("flood", size);
   assert.ok(budget.take("flood", size) <= 0);
 });
-
-/** Each test has a client and a keyspace of its own. */
-function testKeys(title, body) {
-  test(title, { timeout: 5 * PATIENCE_MS }, async () => {
-    const client = connect(NODE, { timeoutMs: PATIENCE_MS });
-    const name = `node-${title.replaceAll(/\W/g, "-").slice(0, 50)}`;
-    try {
-      await client.createKeyspace(name, { replicas: 1, partitions: 2, ttlMs: 36_000_000 });
-      await body(client.keyspace(name), client);
-    } finally {
-      client.close();
-      await connect(NODE, { timeoutMs: PATIENCE_MS }).dropKeyspace(name);
-    }
-  });
-}
 
 testKeys("keys and values are buffers, text or numbers", async (keys) => {
   const binary = Buffer.from([...Array(256).keys()]);
