@@ -146,9 +146,11 @@ class LibrariesTest(libraries.LibraryTest):
 
     def run_program(self, *command, source=None):
         address = self.nodes.nodes[0].address
+        environment = {**libraries.ENVIRONMENT, "QUORATE_NODE": address, "KVCTL": f"{cluster.BIN}/kvctl",
+                       "KVCTL_ENDPOINTS": address}
         # In its package's directory, a program finds the Node.js library by its name.
         return subprocess.run([*command], input=source and source.replace("127.0.0.1:7400", address), text=True,
-                              cwd=TREE / "client/node", env={**libraries.ENVIRONMENT, "QUORATE_NODE": address},
+                              cwd=TREE / "client/node", env=environment,
                               stdout=subprocess.PIPE, timeout=3 * PATIENCE_S, check=True).stdout
 
     def run_page(self, command, language, page):
@@ -163,15 +165,18 @@ class LibrariesTest(libraries.LibraryTest):
 
     def test_python(self):
         self.start_cluster(relayed=False)
-        self.run_program(*libraries.PYTHON, TREE / "client/python/tests/library_test.py")
+        for tests in sorted(TREE.glob("client/python/tests/*_test.py")):
+            self.run_program(*libraries.PYTHON, tests)
         python = [*libraries.PYTHON, "-"]
         self.assertIn("present b'item/2' b'jam'", self.run_page(python, "python", "docs/using/python.md"))
         self.assertEqual(self.run_page(python, "python", "README.md"), "b'2 apples' 1\n")
+        self.run_page(python, "python", "docs/using/cookbook.md")
         self.run_example(python, "python/shop.py")
 
     def test_node(self):
         self.start_cluster(relayed=False)
-        self.run_program("node", "--test-reporter-destination=stderr", "--test-reporter=tap", "tests/library.test.js")
+        for tests in sorted(TREE.glob("client/node/tests/*.test.js")):
+            self.run_program("node", "--test-reporter-destination=stderr", "--test-reporter=tap", tests)
         node = ["node", "--input-type=module", "-"]
         self.assertIn("present item/2 jam", self.run_page(node, "js", "docs/using/node.md"))
         self.run_example(node, "node/shop.mjs")

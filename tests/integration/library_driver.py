@@ -5,7 +5,7 @@ import concurrent.futures
 import inspect
 import json
 import sys
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from typing import Any
 
 import quorate
@@ -140,6 +140,38 @@ class Driver:
         scan = keyspace.scan(**command["range"])
         entries = list(scan) if self.blocks else [entry async for entry in scan]
         return {"keys": [text(each.key) for each in entries], "bytes": sum(len(each.value) for each in entries)}
+
+    async def do_page(self, keyspace: Any, command: Json) -> Json:
+        page = await done(keyspace.page(**command["range"]))
+        return {"keys": [text(each.key) for each in page.entries], "cursor": page.cursor}
+
+    async def do_ping(self, keyspace: Any, command: Json) -> Json:
+        return {"seconds": await done(self.client.ping())}
+
+    async def do_get_many(self, keyspace: Any, command: Json) -> Json:
+        return {"values": [text(each) for each in await done(keyspace.get_many(command["keys"]))]}
+
+    async def do_put_many(self, keyspace: Any, command: Json) -> Json:
+        await done(keyspace.put_many(**arguments_of(command, "do", "keyspace", "options")))
+        return {}
+
+    async def do_delete_many(self, keyspace: Any, command: Json) -> Json:
+        return {"count": await done(keyspace.delete_many(command["keys"]))}
+
+    async def do_delete_prefix(self, keyspace: Any, command: Json) -> Json:
+        return {"count": await done(keyspace.delete_prefix(command["prefix"]))}
+
+    async def do_function(self, keyspace: Any, command: Json) -> Json:
+        def calls(transaction: Any) -> Iterator[Any]:
+            for each in command["operations"]:
+                name = each["kind"].replace("get", "get_text")
+                yield getattr(transaction, name)(keyspace, **arguments_of(each, "kind"))
+
+        async def awaiting(transaction: Any) -> list[Any]:
+            return [await done(each) for each in calls(transaction)]
+
+        function = (lambda transaction: list(calls(transaction))) if self.blocks else awaiting
+        return {"returned": await done(self.client.transaction(function))}
 
     async def do_watch(self, keyspace: Any, command: Json) -> Json:
         self.watch = keyspace.watch(**arguments_of(command["range"]))

@@ -37,6 +37,15 @@ def scan(**fields: object) -> Json:
     return {"do": "scan", "range": fields}
 
 
+def page(**fields: object) -> Json:
+    return {"do": "page", "range": fields}
+
+
+def function(*operations: Json) -> Json:
+    """A transaction's function makes these calls, and `returned` has what each gave."""
+    return {"do": "function", "operations": operations}
+
+
 def watch(count: int, **fields: object) -> Json:
     return {"do": "watch", "range": fields, "count": count}
 
@@ -59,6 +68,9 @@ LOSE_ANSWERS: Step = ({"lose": 1}, {})
 PASS_ANSWERS: Step = ({"lose": 0}, {})
 BRIEFLY = {"timeout_ms": 2000}
 LARGE = "x" * 900_000
+MANY = [f"many/{number}" for number in range(2500)]
+HOUR_MS = 3_600_000
+ABOUT_AN_HOUR = {"ttl_ms": lambda ms: 3_000_000 < ms < 3_700_000}
 
 SCENARIOS: dict[str, list[Step]] = {
     "keyspaces": [
@@ -127,6 +139,41 @@ SCENARIOS: dict[str, list[Step]] = {
         (batch(*[op("get", f"{{t}}{number}") for number in range(6)]), {"results": [{"value": LARGE}] * 6}),
         (scan(), {"keys": [f"{{t}}{number}" for number in range(6)], "bytes": 6 * len(LARGE)}),
         (scan(limit=3, reverse=True), {"keys": ["{t}5", "{t}4", "{t}3"]}),
+        (page(limit=5), {"keys": [f"{{t}}{number}" for number in range(5)], "cursor": "$cursor"}),
+    ],
+    "many keys at once": [
+        RAFT,
+        ({"do": "ping"}, {}),
+        ({"do": "put_many", "pairs": [[key, key] for key in ["many", *MANY]], "ttl_ms": HOUR_MS}, {}),
+        (one("get", MANY[-1]), ABOUT_AN_HOUR),
+        ({"do": "get_many", "keys": ["absent", *MANY]}, {"values": [None, *MANY]}),
+        ({"do": "get_many", "keys": []}, {"values": []}),
+        ({"do": "delete_many", "keys": ["absent", *MANY[:100]]}, {"count": 100}),
+        ({"do": "delete_prefix", "prefix": "many/"}, {"count": 2400}),
+        (scan(), {"keys": ["many"]}),
+    ],
+    "many keys of a quorum keyspace": [
+        (create(replication="quorum", conflict="siblings"), {}),
+        ({"do": "put_many", "pairs": [["a1", "x"], ["a2", "x"], ["b", "x"]]}, {}),
+        (one("put", "a1", "sibling"), {}),
+        ({"do": "delete_prefix", "prefix": "a"}, {"count": 2}),
+        ({"do": "get_many", "keys": ["a1", "a2", "b"]}, {"values": [None, None, "x"]}),
+    ],
+    "a batch splits itself": [
+        RAFT,
+        (batch(*[op("increment", "n", 1)] * 2100), {"results": [{"number": 1 + each} for each in range(2100)]}),
+        (batch(*[op("put", "large", LARGE)] * 6, op("put", "large", "last")), {"results": [{}] * 7}),
+        (one("get", "large"), {"value": "last"}),
+    ],
+    "pages": [
+        RAFT,
+        (batch(*[op("put", key, "v") for key in ("a", "b1", "b2", "b3", "c")]), {}),
+        (page(prefix="b", limit=2), {"keys": ["b1", "b2"], "cursor": "$cursor"}),
+        (page(prefix="b", limit=2, cursor="$cursor"), {"keys": ["b3"], "cursor": None}),
+        (page(prefix="c", limit=2, cursor="$cursor"), refused("INVALID_FIELD")),
+        (page(prefix="b", limit=2, cursor="?!"), refused("INVALID_FIELD")),
+        (page(limit=3, reverse=True), {"keys": ["c", "b3", "b2"], "cursor": "$back"}),
+        (page(limit=3, reverse=True, cursor="$back"), {"keys": ["b1", "a"], "cursor": None}),
     ],
     "scans": [
         RAFT,
@@ -134,6 +181,9 @@ SCENARIOS: dict[str, list[Step]] = {
         (scan(prefix="b"), {"keys": ["b1", "b2", "b3"], "bytes": 3}),
         (scan(begin="b2", end="c", keys_only=True), {"keys": ["b2", "b3"], "bytes": 0}),
         (scan(prefix="d"), {"keys": []}),
+        (scan(prefix="b", begin="b2"), {"keys": ["b2", "b3"]}),
+        (scan(prefix="b", begin="a", end="b2"), {"keys": ["b1"]}),
+        (scan(prefix="b", begin="d"), {"keys": []}),
     ],
     "transactions": [
         RAFT,
@@ -143,6 +193,24 @@ SCENARIOS: dict[str, list[Step]] = {
         (transfer("anna", "ben", 7), {}),
         (transfer("anna", "ben", 7), refused("TOO_POOR")),
         (batch(op("get", "anna"), op("get", "ben")), {"results": [{"value": "3"}, {"value": "7"}]}),
+    ],
+    "increment and touch in a function": [
+        RAFT,
+        (function(op("increment", "n", 2, ttl_ms=HOUR_MS), op("increment", "n", 3), op("get", "n")),
+         {"returned": [2, 5, "5"]}),
+        (function(op("increment", "n", 1, ttl_ms=5), op("touch", "absent", ttl_ms=5)), {"returned": [6, False]}),
+        (one("get", "n"), {"value": "6", **ABOUT_AN_HOUR}),
+        (one("put", "k", "1"), {"version": "$k"}),
+        (function(op("touch", "k", ttl_ms=HOUR_MS), op("get", "k")), {"returned": [True, "1"]}),
+        (one("get", "k"), {"version": "$k", **ABOUT_AN_HOUR}),
+        (function(op("increment", "m", 1), op("touch", "m", ttl_ms=HOUR_MS), op("increment", "m", 1),
+                  op("delete", "n"), op("touch", "n", ttl_ms=5), op("increment", "n", 7)),
+         {"returned": [1, True, 2, None, False, 7]}),
+        (batch(op("get", "m"), op("get", "n")),
+         {"results": [{"value": "2", **ABOUT_AN_HOUR}, {"value": "7", "ttl_ms": 0}]}),
+        (function(op("put", "k", "many"), op("increment", "k", 1)), refused("NOT_A_NUMBER")),
+        (function(op("put", "k", str(2**63 - 1)), op("increment", "k", 1)), refused("NUMBER_OVERFLOW")),
+        (one("get", "k"), {"value": "1"}),
     ],
     "read modes and sessions": [
         RAFT,

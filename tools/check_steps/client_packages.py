@@ -1,6 +1,8 @@
 #!/usr/bin/env python3
 """Installs the Python and Node.js libraries outside the tree, in every way that the manual shows, and runs them.
 
+It also runs an application under gunicorn and uvicorn.
+
 It needs micromamba to install conda-forge's newest gRPC and protobuf into build/conda-python/ once.
 Exit codes: 0 passed, 1 failed, 77 all but that passed.
 """
@@ -59,14 +61,17 @@ def install_as_shown(home: pathlib.Path, page: str, preparation: str) -> list[pa
 
 def test_with_conda(home: pathlib.Path) -> None:
     python = CONDA / "bin/python"
-    if not python.exists():
+    if not (CONDA / "bin/gunicorn").exists():
+        shutil.rmtree(CONDA, ignore_errors=True)
         run("micromamba", "create", "--yes", "--quiet", "--prefix", CONDA, "--override-channels", "--channel",
-            "conda-forge", "python", "grpcio", "protobuf", "pip", "setuptools", cwd=home)
+            "conda-forge", "python>=3.13", "grpcio", "protobuf", "pip", "setuptools", "gevent", "gunicorn", "uvicorn",
+            "pytest", cwd=home)
     new_checkout(home / "quorate")
     run(python, "-m", "pip", "install", "--no-index", "--no-build-isolation", "--no-deps", "--force-reinstall",
         home / "quorate/client/python", cwd=home)
     print(run(python, "-c", "import grpc, google.protobuf as p; print(grpc.__version__, p.__version__)", cwd=home))
-    for test, name in (("languages_test", "python"), ("libraries_test", "every_scenario"), ("libraries_test", "exact")):
+    for test, name in (("languages_test", "python"), ("libraries_test", "every_scenario"), ("libraries_test", "exact"),
+                       ("web_servers_test", "restart")):
         run("/usr/bin/python3", "-B", ROOT / f"tests/integration/{test}.py", "-k", name, cwd=home,
             QUORATE_PYTHON=str(python))
 
@@ -82,6 +87,7 @@ def main() -> int:
             shutil.copy(directory / "shop.mjs", directory / "typed.mts")
             run(ROOT / "client/node/node_modules/.bin/tsc", "--noEmit", "--strict", "--module", "node16", "--target",
                 "es2022", "--types", "node", "typed.mts", cwd=directory)
+        run("/usr/bin/python3", "-B", ROOT / "tests/integration/web_servers_test.py", cwd=home)
         if not (CONDA.exists() or shutil.which("micromamba")):
             print("missing capability: micromamba, for the newest gRPC; the packages passed with Debian's")
             return 77

@@ -17,7 +17,8 @@ class ManifestTest(unittest.TestCase):
 
     def test_they_have_the_version_of_the_tree(self):
         versions = {tomllib.loads(read("client/python/pyproject.toml"))["project"]["version"],
-                    json.loads(read("client/node/package.json"))["version"]}
+                    json.loads(read("client/node/package.json"))["version"],
+                    re.search(r'__version__ = "(.*)"', read("client/python/quorate/__init__.py"))[1]}
         self.assertEqual(versions, set(re.findall(r"project\(quorate VERSION (\S+)", read("CMakeLists.txt"))))
 
     def test_an_install_from_git_gets_the_same_package(self):

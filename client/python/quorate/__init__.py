@@ -6,13 +6,14 @@
 """
 
 from . import op
-from ._blocking import Client, Keyspace, Lock, Transaction, Watch, connect
+from ._blocking import Client, Keyspace, Lock, Transaction, Watch, connect, connect_from_env
 from ._errors import (BatchError, ConditionFalseError, LockLostError, LockTimeoutError, NotDoneError, QuorateError,
                       UnknownOutcomeError)
-from ._results import Entry, Event, Receipt, Result
+from ._results import Entry, Event, Page, Receipt, Result
 from ._session import Session
 from .op import NEVER
 
 __all__ = ["NEVER", "BatchError", "Client", "ConditionFalseError", "Entry", "Event", "Keyspace", "Lock",
-           "LockLostError", "LockTimeoutError", "NotDoneError", "QuorateError", "Receipt", "Result", "Session",
-           "Transaction", "UnknownOutcomeError", "Watch", "connect", "op"]
+           "LockLostError", "LockTimeoutError", "NotDoneError", "Page", "QuorateError", "Receipt", "Result", "Session",
+           "Transaction", "UnknownOutcomeError", "Watch", "connect", "connect_from_env", "op"]
+__version__ = "0.4.0"

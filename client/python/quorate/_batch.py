@@ -1,7 +1,7 @@
 """Several operations in one request."""
 
 import dataclasses
-from collections.abc import Callable
+from collections.abc import Awaitable, Callable
 from typing import Any
 
 from ._call import Call, Repeat
@@ -9,6 +9,48 @@ from ._errors import BatchError, NotDoneError, QuorateError
 from ._failure import UNAVAILABLE, Failure
 from ._results import Result, absence_of, receipt_of, result_of
 from .op import Operation
+
+OPERATIONS_MAX, BYTES_MAX = 1024, 4 << 20
+# These failures are final, so a later operation on the key overtakes nothing.
+_OF_CONTENTS = ("CONDITION_FALSE", "NOT_A_NUMBER", "NUMBER_OVERFLOW")
+
+
+def checked(results: list[Result]) -> list[Result]:
+    if errors := [result.error for result in results if result.error is not None]:
+        failed = BatchError(f"{len(errors)} of {len(results)} operations failed, the first with: {errors[0]}",
+                            errors[0].reason)
+        failed.results = results
+        raise failed
+    return results
+
+
+def _parts_of(operations: list[Operation]) -> list[list[Operation]]:
+    parts: list[list[Operation]] = []
+    size = 0
+    for operation in operations:
+        size += operation.size
+        if not parts or len(parts[-1]) == OPERATIONS_MAX or size > BYTES_MAX:
+            parts.append([])
+            size = operation.size
+        parts[-1].append(operation)
+    return parts
+
+
+async def run_in_parts(operations: list[Operation],
+                       send: Callable[[list[Operation]], Awaitable[list[Result]]]) -> list[Result]:
+    """Sends one part after the other, and nothing more for a key that has failed."""
+    results: list[Result] = []
+    failed: set[bytes] = set()
+    skipped = NotDoneError("it was not sent, since an earlier operation on its key failed", "BATCH_NOT_APPLIED")
+    for part in _parts_of(operations):
+        answers = iter(await send([each for each in part if each.key not in failed]))
+        added = [Result(each.key, error=skipped) if each.key in failed else next(answers) for each in part]
+        failed.update(each.key for each in added if each.error and each.error.reason not in _OF_CONTENTS)
+        results += added
+    first = results[0].error
+    if first and results[0].key in failed and all(isinstance(each.error, NotDoneError) for each in results):
+        raise first
+    return checked(results)
 
 
 def results_of_atomic(operations: list[Operation], response: Any) -> list[Result]:
@@ -46,23 +88,18 @@ class IndependentBatch:
                        for index, operation in enumerate(operations)]
         self._open = self._items
 
-    async def run(self, repeat_all: Repeat, repeat_one: Callable[[Operation], Repeat]) -> list[Result]:
+    async def run(self, repeat_all: Repeat | None, repeat_one: Callable[[Operation], Repeat]) -> list[Result]:
+        """With `repeat_all`, it raises an error that all operations share. Other errors are in the results."""
         try:
             await self._call.run(self._attempt, repeat_all)
         except QuorateError as error:
-            if len(self._open) == len(self._items) or (
-                    isinstance(error, NotDoneError) and not any(i.result or i.may_be_applied for i in self._items)):
+            if repeat_all and (len(self._open) == len(self._items) or (
+                    isinstance(error, NotDoneError) and not any(i.result or i.may_be_applied for i in self._items))):
                 raise
             for item in self._open:
                 item.failure = self._call.failure
-        results = [item.result or Result(item.operation.key, error=self._call.error_for(
+        return [item.result or Result(item.operation.key, error=self._call.error_for(
             item.failure, item.may_be_applied, self._id_of(item), repeat_one(item.operation))) for item in self._items]
-        if errors := [result.error for result in results if result.error is not None]:
-            failed = BatchError(f"{len(errors)} of {len(results)} operations failed, the first with: {errors[0]}",
-                                errors[0].reason)
-            failed.results = results
-            raise failed
-        return results
 
     def _id_of(self, item: _Item) -> dict[str, Any] | None:
         first = self._call.request_id

@@ -7,18 +7,27 @@ from typing import Any, Concatenate, Generic, ParamSpec, TypeVar, cast
 
 from . import _client, _keyspace, _lock, _transaction, _watch
 from ._results import Event
-from ._runtime import BlockingRuntime, finish, iterate
+from ._runtime import Runtime, finish, iterate
+from .op import wrong_type
 
 P = ParamSpec("P")
 T = TypeVar("T")
 R = TypeVar("R")
+F = TypeVar("F", bound=Callable[..., Any])
+
+
+def _documented(call: F, method: Callable[..., Any]) -> F:
+    """It leaves no __wrapped__, by which unittest.mock would take the method for a coroutine."""
+    attributes = vars(functools.update_wrapper(call, method))
+    attributes["__signature__"] = inspect.signature(attributes.pop("__wrapped__"))
+    return call
 
 
 def _passed(method: Callable[Concatenate[Any, P], T], convert: Callable[[T], R]) -> Callable[Concatenate[Any, P], R]:
     def call(self: Any, /, *arguments: P.args, **keywords: P.kwargs) -> R:
         return convert(method(self._inner, *arguments, **keywords))
 
-    return functools.update_wrapper(call, method)
+    return _documented(call, method)
 
 
 def _plain(method: Callable[Concatenate[Any, P], T]) -> Callable[Concatenate[Any, P], T]:
@@ -29,19 +38,22 @@ def _blocking(method: Callable[Concatenate[Any, P], Coroutine[Any, Any, T]]) -> 
     def call(self: Any, /, *arguments: P.args, **keywords: P.kwargs) -> T:
         return cast(T, finish(method(self._inner, *arguments, **keywords)))
 
-    return functools.update_wrapper(call, method)
+    return _documented(call, method)
 
 
 def _iterated(method: Callable[Concatenate[Any, P], AsyncIterator[T]]) -> Callable[Concatenate[Any, P], Iterator[T]]:
     def call(self: Any, /, *arguments: P.args, **keywords: P.kwargs) -> Iterator[T]:
         return iterate(method(self._inner, *arguments, **keywords))
 
-    return functools.update_wrapper(call, method)
+    return _documented(call, method)
 
 
 class _Wrapper(Generic[T]):
     def __init__(self, inner: T) -> None:
         self._inner = inner
+
+    def __repr__(self) -> str:
+        return repr(self._inner)
 
 
 class Watch(_Wrapper[_watch.Watch]):
@@ -120,6 +132,14 @@ class Keyspace(_Wrapper[_keyspace.Keyspace]):
     increment = _blocking(_keyspace.Keyspace.increment)
     touch = _blocking(_keyspace.Keyspace.touch)
     execute = _blocking(_keyspace.Keyspace.execute)
+    get_text = _blocking(_keyspace.Keyspace.get_text)
+    get_json = _blocking(_keyspace.Keyspace.get_json)
+    put_json = _blocking(_keyspace.Keyspace.put_json)
+    get_many = _blocking(_keyspace.Keyspace.get_many)
+    put_many = _blocking(_keyspace.Keyspace.put_many)
+    delete_many = _blocking(_keyspace.Keyspace.delete_many)
+    delete_prefix = _blocking(_keyspace.Keyspace.delete_prefix)
+    page = _blocking(_keyspace.Keyspace.page)
     batch = _blocking(_keyspace.Keyspace.batch)
     scan = _iterated(_keyspace.Keyspace.scan)
     watch = _passed(_keyspace.Keyspace.watch, _started)
@@ -135,6 +155,11 @@ class Transaction(_Wrapper[_transaction.Transaction]):
     __doc__ = _transaction.Transaction.__doc__
 
     get = _blocking(_transaction.Transaction.get)
+    get_text = _blocking(_transaction.Transaction.get_text)
+    get_json = _blocking(_transaction.Transaction.get_json)
+    increment = _blocking(_transaction.Transaction.increment)
+    touch = _blocking(_transaction.Transaction.touch)
+    put_json = _plain(_transaction.Transaction.put_json)
     put = _plain(_transaction.Transaction.put)
     delete = _plain(_transaction.Transaction.delete)
     check = _plain(_transaction.Transaction.check)
@@ -144,6 +169,7 @@ class Client(_Wrapper[_client.Client]):
     __doc__ = _client.Client.__doc__
 
     keyspace = _passed(_client.Client.keyspace, _wrapped)
+    ping = _blocking(_client.Client.ping)
     transact = _blocking(_client.Client.transact)
     create_keyspace = _blocking(_client.Client.create_keyspace)
     drop_keyspace = _blocking(_client.Client.drop_keyspace)
@@ -154,6 +180,8 @@ class Client(_Wrapper[_client.Client]):
 
         The function may run many times, so it must have no other effect that cannot be repeated.
         """
+        if not callable(function):
+            raise wrong_type("function", "a function", function)
         if inspect.iscoroutinefunction(function):
             raise TypeError("an async function needs a client of quorate.asyncio")
 
@@ -169,4 +197,5 @@ class Client(_Wrapper[_client.Client]):
         self.close()
 
 
-connect = _client.Connector(BlockingRuntime(), Client).connect
+_connector = _client.Connector(Runtime(), Client)
+connect, connect_from_env = _connector.connect, _connector.connect_from_env

@@ -1,6 +1,8 @@
 """One call of the program: attempts at one node after another, until it ends as done, not done or unknown."""
 
+import logging
 import math
+import os
 import re
 from collections.abc import Awaitable, Callable, Coroutine
 from typing import Any, TypeVar
@@ -13,6 +15,9 @@ from ._runtime import now
 T = TypeVar("T")
 Repeat = Callable[[str], Coroutine[Any, Any, Any]]
 
+log = logging.getLogger("quorate")
+log.addHandler(logging.NullHandler())
+
 # A node has this long for an attempt. Each timeout doubles it, since the node may only be slow.
 _ATTEMPT_SECONDS, _ATTEMPT_SECONDS_MIN = 2, 0.5
 _DOUBLINGS_MAX = 5
@@ -20,6 +25,10 @@ _DOUBLINGS_MAX = 5
 LARGE_BYTES = 256 << 10
 # The node's time ends this much sooner than ours, so that its answer says whether a write was applied.
 _ANSWER_MARGIN_SECONDS = 0.1
+# Below this timeout, the margin, the shortest attempt and the pauses shrink with it.
+_SHORT_TIMEOUT_SECONDS = 1
+# An idle gRPC may not notice that its connection has closed, which would leave a write without an id unknown.
+_IDLE_SECONDS = 2
 _NODE_SECONDS_MAX = 3600
 _BACKOFF_SECONDS, _BACKOFF_DOUBLINGS_MAX = 0.02, 3
 # A node may lag behind the creation of a keyspace.
@@ -33,9 +42,13 @@ def backoff(failures: int) -> float:
     return float(jitter.uniform(0.5, 1) * _BACKOFF_SECONDS * 2 ** min(failures, _BACKOFF_DOUBLINGS_MAX))
 
 
-def is_worth_trying(pause: float, deadline: float) -> bool:
+def _scaled(seconds: float, timeout: float) -> float:
+    return seconds * min(max(timeout, 0) / _SHORT_TIMEOUT_SECONDS, 1)
+
+
+def is_worth_trying(pause: float, deadline: float, timeout: float) -> bool:
     """An attempt without time could only turn "not done" into "unknown"."""
-    return now() + pause + 2 * _ANSWER_MARGIN_SECONDS < deadline
+    return now() + pause + 2 * _scaled(_ANSWER_MARGIN_SECONDS, timeout) < deadline
 
 
 def request_id_text(request_id: dict[str, Any]) -> str:
@@ -43,7 +56,7 @@ def request_id_text(request_id: dict[str, Any]) -> str:
 
 
 def _parse_request_id(text: str) -> dict[str, Any]:
-    match = re.fullmatch(r"([0-9a-fA-F]{32})-(\d{1,19})-(\d{1,19})", text)
+    match = isinstance(text, str) and re.fullmatch(r"([0-9a-fA-F]{32})-(\d{1,19})-(\d{1,19})", text)
     if not match:
         raise ValueError(f"request_id must be that of an UnknownOutcomeError, not {text!r}")
     return {"client_id": bytes.fromhex(match[1]), "sequence": int(match[2]), "cluster_time_us": int(match[3])}
@@ -69,18 +82,27 @@ class Call:
         self._ids, self._size, self._feature_level = ids, size, feature_level
         self._failures = self._timeouts = self._renewals = self._misses = 0
         self._is_cancelled = False
+        self._timeout, self._process = timeout, cluster.process
 
     async def run(self, attempt: Callable[[dict[str, Any]], Awaitable[T]], repeat: Repeat | None = None) -> T:
         """Calls `attempt` with a request header until it raises no Failure. `repeat` is for the error's `retry`."""
         while True:
             try:
+                began = now()
                 result = await attempt(await self._prepare())
+                self.cluster.attempt_seconds = max(min(now() - began, _ATTEMPT_SECONDS_MIN),
+                                                   0.8 * self.cluster.attempt_seconds)
+                if self.writes:  # a watch may end without an answer
+                    self.node.answered_at = now()
                 if self._failures and self.keyspace and not self._is_cancelled:
                     self.cluster.current = self.node
                 self.cluster.retry_budget.note_success(self.keyspace, self._size)
                 return result
             except Failure as failure:
-                pause = self._pause_after(failure)
+                failed, pause = self.node, self._pause_after(failure)
+                if pause is not None:  # the failure's text may quote a key
+                    log.debug("retrying a call on %r in %.3f s: %s at node %s", self.keyspace, pause, failure.reason,
+                              failed.address)
             if pause is None:
                 raise self.error_for(self.failure, self.may_be_applied, self.request_id, repeat)
             if pause > 0:
@@ -107,17 +129,21 @@ class Call:
         return error
 
     async def _prepare(self) -> dict[str, Any]:
-        if self.cluster.is_closed or self._is_cancelled:
+        # Greenlets and tasks go on in a forked child, where they would repeat the writes of the parent.
+        if self.cluster.is_closed or self._is_cancelled or self._process != os.getpid():
             raise Failure(CANCELLED, "the client is closed", reason="CLOSED", sent=False)
         if self._size > _REQUEST_BYTES_MAX:
             raise Failure(INVALID_ARGUMENT, f"the request has {self._size} bytes, more than any node accepts",
                           reason="INVALID_FIELD", sent=False)
         patience = _ATTEMPT_SECONDS * 2 ** min(self._timeouts, _DOUBLINGS_MAX)
         if not self._timeouts and self.cluster.size > 1:  # a second node must have a chance
-            patience = min(patience, max((self.deadline - now()) / 2, _ATTEMPT_SECONDS_MIN))
+            needed = max(_scaled(_ATTEMPT_SECONDS_MIN, self._timeout), 2 * self.cluster.attempt_seconds)
+            patience = min(patience, max((self.deadline - now()) / 2, min(needed, _ATTEMPT_SECONDS_MIN)))
         info = self.keyspace_info = self.cluster.keyspaces.get(self.keyspace)
         missing = self.keyspace if self.needs_keyspace and info is None else ""
         looks_up = bool(missing) or not self.node.is_verified or self._size > LARGE_BYTES
+        if self.writes and (not self.is_repeatable or (info is not None and info.is_quorum)):
+            looks_up |= now() > self.node.answered_at + _IDLE_SECONDS
         if looks_up and now() < self.deadline:
             self.keyspace_info = await self.cluster.look_up(self.node, missing, patience, self.deadline) or info
         if now() >= self.deadline:
@@ -165,21 +191,24 @@ class Call:
             self.cluster.keyspaces.pop(self.keyspace, None)
         self._misses += failure.reason == "KEYSPACE_NOT_FOUND"
         self._timeouts += failure.code == DEADLINE_EXCEEDED
+        if self._timeouts > 1:  # the cluster is slow, so the next call should not divide its time
+            self.cluster.attempt_seconds = _ATTEMPT_SECONDS_MIN
         if failure.another_node_may_serve:
             self._leave_node(failure, stays_unknown)
         # The first round over the nodes has no pauses.
         is_early = failure.another_node_may_serve and not self._misses and self._failures < self.cluster.size
-        pause = max(failure.delay, 0 if is_early else backoff(max(self._failures - self.cluster.size, self._misses)))
+        usual = _scaled(backoff(max(self._failures - self.cluster.size, self._misses)), self._timeout)
+        pause = max(failure.delay, 0 if is_early else usual)
         if is_final or self._misses > _MISSING_KEYSPACE_RETRIES or self._renewals > _ID_RENEWALS_MAX:
             return None
         if failure.reason in ("QUEUE_FULL", "MEMORY_PRESSURE"):
             pause = self._pause_for_overload(pause)
-        return pause if is_worth_trying(pause, self.deadline) else None
+        return pause if is_worth_trying(pause, self.deadline, self._timeout) else None
 
     def _pause_for_overload(self, advised: float) -> float:
         """Neither the node's advice nor the budget ends a call that still has time for an attempt."""
         owed = 0 if self.is_urgent else self.cluster.retry_budget.take(self.keyspace, self._size)
-        longest = self.deadline - now() - 3 * _ANSWER_MARGIN_SECONDS
+        longest = self.deadline - now() - 3 * _scaled(_ANSWER_MARGIN_SECONDS, self._timeout)
         return min(max(advised, owed), longest) if longest > _BACKOFF_SECONDS else advised
 
     def _leave_node(self, failure: Failure, stays_unknown: bool) -> None:
@@ -189,8 +218,23 @@ class Call:
         self.node = self.cluster.after(failed, failure.detail.leader.address if failure.reason == "NOT_LEADER" else "")
         if is_down:
             failed.is_verified = False
-        if (is_down or stays_unknown) and self.cluster.current is failed:
+        if (is_down or stays_unknown) and self.cluster.current is failed and self.node is not failed:
+            log.info("leaving node %s for %s: %s", failed.address, self.node.address, failure.reason)
             self.cluster.current = self.node
+
+
+async def keyspace_info(cluster: Cluster, name: str, timeout: float) -> KeyspaceInfo:
+    """A quorum keyspace is looked up again, since it may have become a raft keyspace."""
+    call = Call(cluster, timeout, name)
+    call.needs_keyspace = True
+    if (known := cluster.keyspaces.get(name)) and known.is_quorum:
+        cluster.keyspaces.pop(name, None)
+
+    async def attempt(_: dict[str, Any]) -> KeyspaceInfo:
+        assert call.keyspace_info is not None
+        return call.keyspace_info
+
+    return await call.run(attempt)
 
 
 def _weight(failure: Failure) -> int:

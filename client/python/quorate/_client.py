@@ -7,12 +7,13 @@ from . import op
 from ._call import Call
 from ._cluster import Cluster
 from ._credentials import Credentials, Path
+from ._environment import with_environment
 from ._errors import UnknownOutcomeError
 from ._failure import Failure
 from ._keyspace import Keyspace, QuorumSize, ReadMode, to_timeout
 from ._messages import message, number_of
 from ._results import Result
-from ._runtime import Runtime
+from ._runtime import Runtime, now
 from ._transaction import Named, Transaction, name_of, run_until_valid, transact
 from .op import Operation, Seconds
 
@@ -22,10 +23,24 @@ _PORT_DEFAULT = 7400
 
 
 class Client:
-    """It connects at its first call. Any number of threads, or with asyncio of tasks, may share it."""
+    """It connects at its first call. Any number of threads, tasks and event loops may share it."""
 
     def __init__(self, cluster: Cluster, timeout: float) -> None:
         self._cluster, self._timeout = cluster, timeout
+
+    def __repr__(self) -> str:
+        return f"<quorate.Client of {self._cluster}>"
+
+    async def ping(self) -> float:
+        """Returns the seconds of a round trip to a node. That one answers does not mean that every key is served."""
+        call = Call(self._cluster, self._timeout)
+
+        async def attempt(_: dict[str, Any]) -> float:
+            began = now()
+            await call.node.call("Admin.GetClusterState", {"named_only": True}, call.seconds)
+            return now() - began
+
+        return await call.run(attempt)
 
     def keyspace(self, name: str) -> Keyspace:
         """Returns the calls on a keyspace, without checking that it exists."""
@@ -34,7 +49,8 @@ class Client:
     async def transact(self, steps: Iterable[tuple[str | Named, Operation]],
                        request_id: str | None = None) -> list[Result]:
         """Applies up to 256 pairs of a raft keyspace and an operation of quorate.op, all or none."""
-        listed = [(name_of(keyspace), operation) for keyspace, operation in steps]
+        listed = [(name_of(keyspace), operation) for keyspace, operation in op.to_pairs("steps", steps)]
+        op.to_operations(operation for _, operation in listed)
         return await transact(self._cluster, listed, self._timeout, lambda results: results, request_id)
 
     async def transaction(self, function: Callable[[Transaction], Awaitable[T]]) -> T:
@@ -45,6 +61,8 @@ class Client:
         async def read(keyspace: str, key: bytes, timeout: float) -> Result:
             return await Keyspace(self._cluster, keyspace, timeout).with_options(read="linearizable").read(key)
 
+        if not callable(function):
+            raise op.wrong_type("function", "a function", function)
         return await run_until_valid(self._cluster, read, function, self._timeout)
 
     async def create_keyspace(
@@ -58,6 +76,8 @@ class Client:
         """Returns False if it exists with the same policy. docs/using/consistency.md explains the settings."""
         policy = _policy({setting: value for setting, value in locals().items()
                           if value is not None and setting not in ("self", "name")})
+        if not isinstance(name, str | bytes):
+            raise op.wrong_type("name", "str", name)
         call = Call(self._cluster, self._timeout, writes=True)
         try:
             response = await call.run(lambda _: call.node.call(
@@ -69,6 +89,8 @@ class Client:
 
     async def drop_keyspace(self, name: str) -> bool:
         """Returns whether it existed. Like kvctl, this leaves the data for `kvctl keyspace undrop` for a while."""
+        if not isinstance(name, str | bytes):
+            raise op.wrong_type("name", "str", name)
         call = Call(self._cluster, self._timeout, writes=True)
         call.is_repeatable = False  # a repeat could drop a later keyspace of this name
 
@@ -88,7 +110,7 @@ class Client:
 
     async def close(self) -> None:
         """Ends all calls and watches. Locks that are still held expire."""
-        await self._cluster.close()
+        self._cluster.close()
 
     async def __aenter__(self) -> "Client":
         return self
@@ -103,13 +125,21 @@ def _policy(settings: dict[str, Any]) -> Any:
         field = policy.DESCRIPTOR.fields_by_name.get(name)
         if field is None:
             setattr(policy, f"{name}_ms", op.to_ms(name, value))
+        elif field.enum_type:
+            setattr(policy, name, number_of(field.enum_type.name, name, value))
         else:
-            setattr(policy, name, number_of(field.enum_type.name, name, value) if field.enum_type else value)
+            try:
+                setattr(policy, name, value)
+            except (TypeError, ValueError) as error:
+                raise type(error)(f"{name} cannot be {value!r}: {error}") from None
     return policy
 
 
 def _addresses(endpoints: str | Iterable[str]) -> list[str]:
-    listed = endpoints if isinstance(endpoints, str) else ",".join(endpoints)
+    try:
+        listed = endpoints if isinstance(endpoints, str) else ",".join(endpoints)
+    except TypeError:
+        raise TypeError(f'endpoints must be "HOST:PORT" or a list of those, not {endpoints!r:.80}') from None
     addresses = [each.strip().removeprefix("http://").rstrip("/") for each in listed.split(",") if each.strip()]
     if not addresses:
         raise ValueError("endpoints must name at least one node, as HOST:PORT")
@@ -119,7 +149,7 @@ def _addresses(endpoints: str | Iterable[str]) -> list[str]:
 
 
 class Connector(Generic[T]):
-    """Makes the function `connect` of one runtime."""
+    """Makes the functions that connect, for one runtime."""
 
     def __init__(self, runtime: Runtime, wrap: Callable[[Client], T]) -> None:
         self._runtime, self._wrap = runtime, wrap
@@ -135,3 +165,8 @@ class Connector(Generic[T]):
         credentials = Credentials(ca_file, cert_file, key_file, token, token_file)
         return self._wrap(Client(Cluster(self._runtime, _addresses(endpoints), credentials, discover),
                                  to_timeout(timeout)))
+
+    def connect_from_env(self, **options: Any) -> T:
+        """Like `connect`, whose options it takes. For the others it reads KVCTL_ENDPOINTS, which must be set,
+        KVCTL_TIMEOUT, KVCTL_CACERT, KVCTL_CERT, KVCTL_KEY and KVCTL_TOKEN_FILE."""
+        return self.connect(**with_environment(options))

@@ -1,24 +1,26 @@
 """What a client knows of its cluster: the nodes, the time for request ids, and the keyspaces that it writes."""
 
-import contextlib
 import dataclasses
 import math
 import os
 import random
 import re
+import sys
 import threading
 from collections.abc import Callable
 from typing import Any
 
+from ._channel import prepare_process
 from ._connection import Connection
 from ._credentials import Credentials
 from ._failure import DEADLINE_EXCEEDED, FAILED_PRECONDITION, Failure
 from ._pipeline import Pipeline
 from ._retry_budget import RetryBudget
-from ._runtime import Runtime, Signal, now
+from ._runtime import Runtime, Signal, has_greenlets, now
 
 _REFRESH_SECONDS = 60
 _REFRESH_TIMEOUT_SECONDS = 2
+_LOOKUP_SECONDS_MIN = 0.5
 # A node puts several writes into one log entry only if the times of their ids are equal.
 _ID_TIME_STEP_US = 4000
 _REPLICATION_QUORUM, _ROUTING_WHOLE = 2, 2
@@ -39,6 +41,7 @@ class Node(Connection):
     # It has named its cluster, and has not failed since. Nothing else is sent to a node before that, so that a dead one
     # leaves no write unknown.
     is_verified = False
+    answered_at = -math.inf
     _pipeline: Pipeline | None = None
 
     def shared_pipeline(self) -> Pipeline:
@@ -68,36 +71,41 @@ class Cluster:
         self.is_closed = False
         self.id = 0
         self._endpoints, self._credentials, self._discover = endpoints, credentials, discover
-        self._owner: object = None
+        self.process = 0  # that the connections belong to
+        self._owner: object = None  # locks are useless after a fork, and after gevent has replaced the threads
         self._nodes: dict[str, Node] = {}
         self._inherited: list[Node] = []
-        self._first_use = threading.Lock()
+        self._first_use: dict[object, threading.Lock] = {}  # by owner
         self._refresh_at = math.inf
 
     def __del__(self) -> None:
         # The threads of a pipeline would outlive a client that nobody closed.
-        with contextlib.suppress(RuntimeError):  # no event loop runs
-            for node in self._nodes.values() if self._owner == self.runtime.owner() else ():
-                node.end_pipeline()
+        for node in self._nodes.values() if not sys.is_finalizing() and self.process == os.getpid() else ():
+            node.end_pipeline()
+
+    def __repr__(self) -> str:
+        return ",".join(self._endpoints) + (", closed" if self.is_closed else "")
 
     def enter(self) -> None:
         """Every call begins with this."""
-        if self._owner != self.runtime.owner():
-            with self._first_use:
-                if self._owner != self.runtime.owner():
+        if self._owner != (owner := (os.getpid(), has_greenlets())):
+            with self._first_use.setdefault(owner, threading.Lock()):
+                if self._owner != owner:
+                    prepare_process(self.runtime)
                     self._start_over()
+                    self._owner = owner
         if now() > self._refresh_at:
             self._refresh_at = now() + _REFRESH_SECONDS
             self._start_lookup(self.current, "", _REFRESH_TIMEOUT_SECONDS)
 
     def _start_over(self) -> None:
         """A forked process must not use its parent's request ids, nor use or close its connections."""
-        if isinstance(self._owner, int):
-            self._inherited += self._nodes.values()
+        self._inherited += self._nodes.values()
         self._mutex = threading.Lock()
         self._nodes = {address: Node(self.runtime, address, self._credentials)
                        for address in jitter.sample(self._endpoints, len(self._endpoints))}
         self.current = next(iter(self._nodes.values()))
+        self.attempt_seconds = 0.0  # the longest of the recent attempts
         self.retry_budget = RetryBudget()
         self.keyspaces: dict[str, KeyspaceInfo] = {}
         self.open_calls: set[object] = set()  # of single operations
@@ -108,7 +116,7 @@ class Cluster:
         self._refresh_at = now() + _REFRESH_SECONDS
         self._client_id, self._sequence = os.urandom(16), 0
         self._time_ahead_us: float | None = None  # of the local clock; it only grows
-        self._owner = self.runtime.owner()
+        self.process = os.getpid()
 
     @property
     def size(self) -> int:
@@ -131,9 +139,10 @@ class Cluster:
 
     async def look_up(self, node: Node, keyspace: str, seconds: float, deadline: float) -> KeyspaceInfo | None:
         """Verifies the node, and returns the keyspace if it exists. Concurrent calls share one request."""
-        lookup = self._start_lookup(node, keyspace, seconds)
+        # A lookup that takes too long for this call still serves the next one.
+        lookup = self._start_lookup(node, keyspace, max(seconds, _LOOKUP_SECONDS_MIN))
         if not await lookup.done.wait_for(min(seconds, deadline - now())):
-            hint = "; gRPC may not work in a process that was forked after its first call" if self._inherited else ""
+            hint = "; other gRPC channels that were open at the fork can cause this" if self._inherited else ""
             raise Failure(DEADLINE_EXCEEDED, f"node {node.address}: no answer in time{hint}", sent=False)
         if lookup.failure is not None:
             raise lookup.failure.unsent()
@@ -145,13 +154,13 @@ class Cluster:
                                                             keyspace.policy_epoch)
         return info
 
-    async def close(self) -> None:
+    def close(self) -> None:
         self.is_closed = True
-        if self._owner == self.runtime.owner():
+        if self.process == os.getpid():
             for end in self.on_close.copy():
                 end()
             for node in self._nodes.values():
-                await node.close()
+                node.close()
 
     def _start_lookup(self, node: Node, keyspace: str, seconds: float) -> _Lookup:
         new = _Lookup(self.runtime.signal())
@@ -191,4 +200,4 @@ class Cluster:
                 kept = [address for address in self._nodes if address in self._endpoints or address in members]
                 self._nodes = {address: self._nodes.get(address) or Node(self.runtime, address, self._credentials)
                                for address in kept + jitter.sample(members, len(members))}
-            node.is_verified = True
+            node.is_verified, node.answered_at = True, now()

@@ -1,17 +1,17 @@
 """A gRPC channel to one node. Every error that leaves this module is a Failure."""
 
-import asyncio
 import re
 import threading
-from collections.abc import AsyncIterator
+from collections.abc import AsyncIterator, Callable
 from typing import Any
 
 import grpc
 
+from ._channel import Channel
 from ._credentials import Credentials
 from ._failure import CANCELLED, UNAVAILABLE, Failure
 from ._messages import method
-from ._runtime import Runtime
+from ._runtime import Runtime, iterate
 
 _LOOPBACK = re.compile(r"(localhost|127(\.\d+){3}|\[::1\]):")
 _OPTIONS = {
@@ -35,91 +35,101 @@ class Connection:
         self.runtime, self.address, self.credentials = runtime, address, credentials
         self.is_closed = False
         self._mutex = threading.Lock()
-        self._channel: Any = None
+        self._channel: Channel | None = None
         self._pems: tuple[bytes | None, ...] = ()
-        self._methods: dict[str, Any] = {}
 
     def reload_certificates(self) -> None:
         """Calls that are under way keep the old channel."""
         with self._mutex:
             if self._channel is not None and self.credentials.pems() != self._pems:
-                self._channel, self._methods = None, {}
+                self._channel = None
 
     async def call(self, name: str, fields: dict[str, Any], seconds: float) -> Any:
         """A streaming method can be called too, if it returns one message."""
         request = method(name)[1](**fields)
-        return await self.checked(self.runtime.result(self._start(name, "unary_unary", request, seconds)))
+        channel = self._current_channel()
+        token, future = channel.begin(), None
+        try:
+            start = channel.method(name, "unary_unary")
+            if self.runtime.may_block():
+                return start(request, timeout=seconds, metadata=self.credentials.metadata())
+            future = start.future(request, timeout=seconds, metadata=self.credentials.metadata())
+            future.add_done_callback(lambda _: channel.end(token))  # the caller's event loop may be the one that forks
+            return await self.runtime.result(future)
+        except (grpc.RpcError, grpc.FutureCancelledError, ValueError) as error:
+            raise self._failure_of(error, channel) from None
+        finally:
+            if future is None:
+                channel.end(token)
 
     def watch(self, fields: dict[str, Any]) -> "Stream":
-        return Stream(self, self._start("KeyValue.Watch", "unary_stream", method("KeyValue.Watch")[1](**fields)))
+        return self._stream("KeyValue.Watch", "unary_stream", method("KeyValue.Watch")[1](**fields), None)
 
-    def pipeline(self, messages: AsyncIterator[Any]) -> "Stream":
-        return Stream(self, self._start("KeyValue.Pipeline", "stream_stream", self.runtime.requests(messages)))
+    def pipeline(self, messages: AsyncIterator[Any], stop: Callable[[], None]) -> "Stream":
+        """`stop` must make the messages end."""
+        return self._stream("KeyValue.Pipeline", "stream_stream", iterate(messages), stop)
 
-    async def checked(self, work: Any, stream: "Stream | None" = None) -> Any:
-        try:
-            return await work
-        except grpc.RpcError as error:
-            raise Failure.of_rpc(self.address, error) from None
-        except asyncio.CancelledError:
-            # This is also how grpc.aio reports a call that was cancelled here.
-            task = asyncio.current_task()
-            if (self.is_closed or (stream and stream.is_cancelled)) and not (task and task.cancelling()):
-                raise Failure(CANCELLED, f"node {self.address}: the call was cancelled") from None
-            raise
-
-    async def close(self) -> None:
+    def close(self) -> None:
         with self._mutex:
             self.is_closed = True
-            channel, self._channel, self._methods = self._channel, None, {}
+            channel, self._channel = self._channel, None
         if channel is not None:
-            await self.runtime.result(channel.close())
+            channel.close()
 
-    def _start(self, name: str, kind: str, request: Any, seconds: float | None = None) -> Any:
+    def _stream(self, name: str, kind: str, request: Any, stop: Callable[[], None] | None) -> "Stream":
+        channel = self._current_channel()
+        token = channel.begin()
         try:
-            start = self._methods.get(name) or self._add_method(name, kind)
-            return start(request, timeout=seconds, metadata=self.credentials.metadata())
-        except grpc.RpcError as error:
-            raise Failure.of_rpc(self.address, error) from None
-        except ValueError:
-            if self.is_closed:  # by another thread
-                raise Failure(CANCELLED, "the client is closed") from None
-            raise
+            call = channel.method(name, kind)(request, metadata=self.credentials.metadata())
+        except (grpc.RpcError, ValueError, Failure) as error:
+            channel.end(token)
+            raise self._failure_of(error, channel) from None
+        channel.calls[token] = stop or call.cancel
+        call.add_done_callback(lambda _: channel.end(token))
+        return Stream(self.address, call)
 
-    def _add_method(self, name: str, kind: str) -> Any:
-        path, request, response = method(name)
+    def _failure_of(self, error: Exception, channel: Channel) -> Exception:
+        if isinstance(error, grpc.RpcError):
+            return Failure.of_rpc(self.address, error)
+        is_closed = channel.is_closed and not isinstance(error, Failure)
+        return Failure(CANCELLED, f"node {self.address}: the connection was closed") if is_closed else error
+
+    def _current_channel(self) -> Channel:
         with self._mutex:
             if self.is_closed:
                 raise Failure(UNAVAILABLE, f"node {self.address}: the connection is closed", sent=False)
-            if self._channel is None:
-                self._channel = self._open()
-            start = self._methods[name] = getattr(self._channel, kind)(
-                path, request_serializer=request.SerializeToString, response_deserializer=response.FromString)
-            return start
+            if self._channel is None or self._channel.is_closed:
+                self._channel = Channel(self._open)
+            return self._channel
 
     def _open(self) -> Any:
         options = [*_OPTIONS.items(), ("grpc.enable_http_proxy", int(not _LOOPBACK.match(self.address)))]
         self._pems = self.credentials.pems()
         if self._pems[0] is None:
-            return self.runtime.channels.insecure_channel(self.address, options)
+            return grpc.insecure_channel(self.address, options)
         # Every node's certificate has this name, whatever its address.
-        return self.runtime.channels.secure_channel(self.address, grpc.ssl_channel_credentials(*self._pems),
-                                                    [*options, ("grpc.ssl_target_name_override", "node")])
+        return grpc.secure_channel(self.address, grpc.ssl_channel_credentials(*self._pems),
+                                   [*options, ("grpc.ssl_target_name_override", "node")])
 
 
 class Stream:
-    """One task reads it, and any may cancel it."""
+    """One of the library's threads reads it, and any may cancel it."""
 
-    def __init__(self, connection: Connection, call: Any) -> None:
-        self._connection, self._call = connection, call
+    def __init__(self, address: str, call: Any) -> None:
+        self._address, self._call = address, call
         self.is_cancelled = False
 
-    async def read(self) -> Any:
-        message = await self._connection.checked(self._connection.runtime.read(self._call), self)
-        if message is None:
-            raise Failure(UNAVAILABLE, f"node {self._connection.address}: it ended the stream")
-        return message
+    def read(self) -> Any:
+        try:
+            return next(self._call)
+        except grpc.RpcError as error:
+            failure = Failure.of_rpc(self._address, error)
+        except (StopIteration, ValueError):  # the second is of a closed channel
+            failure = Failure(UNAVAILABLE, f"node {self._address}: the stream has ended")
+        self._call = None  # whoever keeps the failure must not keep the call
+        raise failure
 
     def cancel(self) -> None:
         self.is_cancelled = True
-        self._call.cancel()
+        if (call := self._call) is not None:
+            call.cancel()

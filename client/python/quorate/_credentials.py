@@ -6,6 +6,7 @@ import pathlib
 import ssl
 
 from ._runtime import now
+from .op import wrong_type
 
 Path = str | os.PathLike[str]
 Metadata = tuple[tuple[str, str], ...]
@@ -23,6 +24,11 @@ def _metadata_of(token: str) -> Metadata:
 class Credentials:
     def __init__(self, ca_file: Path | None, cert_file: Path | None, key_file: Path | None, token: str | None,
                  token_file: Path | None) -> None:
+        for name, given in dict(ca_file=ca_file, cert_file=cert_file, key_file=key_file, token_file=token_file).items():
+            if given is not None and not isinstance(given, (str, os.PathLike)):
+                raise wrong_type(name, "a path", given)
+        if not isinstance(token, str | None):
+            raise wrong_type("token", "str", token)
         if ca_file is None and not (cert_file is key_file is token is token_file is None):
             raise ValueError("a certificate or a token needs TLS: give ca_file too")
         if (cert_file is None) != (key_file is None):

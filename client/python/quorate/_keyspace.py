@@ -1,18 +1,22 @@
 """The data calls."""
 
 import copy
-from collections.abc import AsyncIterator, Callable, Iterable
+from collections.abc import AsyncIterator, Callable, Iterable, Mapping
 from typing import Any, Literal, TypeVar
 
 from . import op
-from ._batch import IndependentBatch, results_of_atomic
-from ._call import LARGE_BYTES, Call
+from ._batch import BYTES_MAX, OPERATIONS_MAX, IndependentBatch, checked, results_of_atomic, run_in_parts
+from ._call import LARGE_BYTES, Call, Repeat, keyspace_info
 from ._cluster import Cluster
+from ._errors import NotDoneError, QuorateError, UnknownOutcomeError
 from ._failure import Failure
 from ._lock import Lock
 from ._messages import number_of
-from ._results import Entry, Result, absence_of, result_of
+from ._results import Entry, Page, Result, absence_of, result_of
+from ._runtime import now
+from ._scan import Scan, range_of
 from ._session import Session
+from ._values import json_of, text_of, to_json
 from ._watch import Watch
 from .op import UNSET, Data, Operation, Seconds, Unset
 
@@ -20,18 +24,13 @@ T = TypeVar("T")
 ReadMode = Literal["linearizable", "bounded", "session", "any"]
 QuorumSize = Literal["one", "quorum", "all"] | int
 
-_FEATURE_LEVEL_OF_REVERSE = 15
 _METHODS = {kind: f"KeyValue.{kind.title()}" for kind in ("get", "put", "delete", "increment", "touch")}
 
 
 def to_timeout(timeout: Seconds) -> float:
-    if not op.to_seconds(timeout) > 0:
+    if not op.to_seconds(timeout, "timeout") > 0:
         raise ValueError(f"timeout must be above 0 s, not {timeout}")
     return op.to_seconds(timeout)
-
-
-def _range(**bounds: Data) -> dict[str, Any]:
-    return {name: op.to_bytes(name, bound) for name, bound in bounds.items()}
 
 
 class Keyspace:
@@ -40,6 +39,8 @@ class Keyspace:
     A write takes at most one condition, and raises ConditionFalseError unless it holds. None as `if_version` or
     `if_value` means that the key must be absent.
     """
+
+    name: str = ""  # a mock with this class as its spec has it too
 
     def __init__(self, cluster: Cluster, name: str, timeout: float) -> None:
         if not isinstance(name, str) or not name:
@@ -50,6 +51,9 @@ class Keyspace:
         self._read_header: dict[str, int] = {}
         self._write_header: dict[str, int] = {}
 
+    def __repr__(self) -> str:
+        return f"<quorate.Keyspace {self.name!r} at {self._cluster}>"
+
     def with_options(self, *, timeout: Seconds | None = None, read: ReadMode | None = None,
                      staleness: Seconds | None = None, quorum: QuorumSize | None = None,
                      session: Session | None = None) -> "Keyspace":
@@ -59,6 +63,8 @@ class Keyspace:
         "bounded" read. `quorum` raises the read and the write quorum of a quorum keyspace. With a `session`, reads see
         all that the session has written or read; it covers single operations only.
         """
+        if session and not isinstance(session, Session):
+            raise op.wrong_type("session", "a quorate.Session", session)
         other = copy.copy(self)
         other._timeout = self._timeout if timeout is None else to_timeout(timeout)
         other._session = session or self._session
@@ -80,6 +86,14 @@ class Keyspace:
         """Returns the value, or None if the key is absent."""
         return await self._execute(op.get(key), lambda result: result.value)
 
+    async def get_text(self, key: Data) -> str | None:
+        """Like `get`, but raises ValueError unless the value is UTF-8."""
+        return text_of(key, await self.get(key))
+
+    async def get_json(self, key: Data, default: Any = None) -> Any:
+        """Returns the parsed value, or `default` if the key is absent. Raises ValueError unless it is JSON."""
+        return json_of(key, await self.get(key), default)
+
     async def read(self, key: Data) -> Result:
         """Like `get`, but returns the value with its version, ttl, siblings, context and receipt."""
         return await self.execute(op.get(key))
@@ -90,6 +104,10 @@ class Keyspace:
         """Stores the value. Without `ttl`, the keyspace's ttl applies. `context` is that of an earlier `read`."""
         return await self.execute(op.put(key, value, ttl=ttl, if_absent=if_absent, if_present=if_present,
                                          if_version=if_version, if_value=if_value, context=context))
+
+    async def put_json(self, /, key: Data, value: Any, **options: Any) -> Result:
+        """Stores the value as JSON. The options are those of `put`."""
+        return await self.put(key, to_json(value), **options)
 
     async def delete(self, key: Data, *, if_present: bool = False, if_version: str | None | Unset = UNSET,
                      if_value: Data | None | Unset = UNSET, context: bytes = b"") -> bool:
@@ -109,25 +127,65 @@ class Keyspace:
 
     async def execute(self, operation: Operation, request_id: str | None = None) -> Result:
         """Runs one operation of quorate.op. `request_id` repeats the same operation after an unknown outcome."""
-        return await self._execute(operation, lambda result: result, request_id)
+        return await self._execute(op.to_operations([operation])[0], lambda result: result, request_id)
+
+    async def get_many(self, keys: Iterable[Data]) -> list[bytes | None]:
+        """Returns the values in the order of the keys. Like the next two, it is a `batch` that is not atomic."""
+        return [each.value for each in await self.batch(map(op.get, op.to_list("keys", keys)))]
+
+    async def put_many(self, pairs: Mapping[Any, Data] | Iterable[tuple[Data, Data]], *,
+                       ttl: Seconds | None = None) -> None:
+        listed = op.to_pairs("pairs", pairs.items() if isinstance(pairs, Mapping) else pairs)
+        await self._batch([op.put(key, value, ttl=ttl) for key, value in listed], lambda _: None)
+
+    async def delete_many(self, keys: Iterable[Data]) -> int:
+        """Returns how many existed."""
+        return await self._batch(map(op.delete, op.to_list("keys", keys)),
+                                 lambda results: sum(each.existed for each in results))
+
+    async def delete_prefix(self, prefix: Data) -> int:
+        """Deletes the keys page by page, and returns their number. Keys that are written meanwhile may stay."""
+        self._refuse_session("delete_prefix")
+        if not op.to_bytes("prefix", prefix):
+            raise ValueError("prefix must not be empty, which would delete all keys")
+        info = await keyspace_info(self._cluster, self.name, self._timeout)
+        newest = self if info.is_quorum else self.with_options(read="linearizable")
+        scan, count = newest._scan(0, False, True, prefix=prefix), 0
+        try:
+            while not scan.has_ended:
+                count += len(await self.batch([op.delete(each.key)
+                                               for each in await scan.read(OPERATIONS_MAX, self._timeout)]))
+        except QuorateError as error:
+            if isinstance(error, NotDoneError) and not count:
+                raise
+            raise UnknownOutcomeError(f"{error}; at least {count} keys are deleted, and it is safe to call "
+                                      "delete_prefix again", error.reason) from None
+        return count
 
     async def batch(self, operations: Iterable[Operation], *, atomic: bool = False,
                     request_id: str | None = None) -> list[Result]:
-        """Runs up to 1024 operations of quorate.op in one request, and returns a result for each.
+        """Runs operations of quorate.op, and returns a result for each. If only some fail, it raises BatchError.
 
-        If only some fail, it raises BatchError. With `atomic`, all or none are applied, and all keys need one {tag}.
+        Beyond 1024 operations or 4 MiB it sends several requests, which share the timeout. With `atomic`, all or none
+        are applied; they must then fit one request, and all keys need one {tag}.
         """
+        return await self._batch(operations, list, atomic, request_id)
+
+    async def _batch(self, operations: Iterable[Operation], convert: Callable[[list[Result]], T], atomic: bool = False,
+                     request_id: str | None = None) -> T:
         self._refuse_session("a batch")
-        listed = list(operations)
+        listed = op.to_operations(operations)
         if not listed:
-            return []
-        writes = any(operation.writes for operation in listed)
-        call = Call(self._cluster, self._timeout, self.name, writes=writes, request_id=request_id, ids=len(listed),
-                    size=sum(each.size for each in listed), feature_level=max(each.feature_level for each in listed))
+            return convert([])
+        fits = len(listed) <= OPERATIONS_MAX and sum(each.size for each in listed) <= BYTES_MAX
+        if not (fits or atomic or request_id):
+            deadline = now() + self._timeout
+            return convert(await run_in_parts(listed, lambda part: self._send_part(part, deadline - now())))
+        call = self._batch_call(listed, self._timeout, request_id)
         options = self._write_header  # a batch has no read mode
 
-        async def repeat(again: str) -> list[Result]:
-            return await self.batch(listed, atomic=atomic, request_id=again)
+        async def repeat(again: str) -> T:
+            return await self._batch(listed, convert, atomic, again)
 
         async def attempt(header: dict[str, Any]) -> list[Result]:
             request = {"header": header | options, "atomic": True,
@@ -135,36 +193,42 @@ class Keyspace:
             return results_of_atomic(listed, await call.node.call("KeyValue.Batch", request, call.seconds))
 
         if atomic:
-            return await call.run(attempt, repeat)
-        return await IndependentBatch(call, listed, options).run(
-            repeat, lambda operation: lambda again: self.execute(operation, again))
+            return convert(await call.run(attempt, repeat))
+        return convert(checked(await IndependentBatch(call, listed, options).run(repeat, self._repeat_of)))
 
     async def scan(self, prefix: Data = b"", *, begin: Data = b"", end: Data = b"", limit: int | None = None,
                    reverse: bool = False, keys_only: bool = False, routing_key: Data = b"") -> AsyncIterator[Entry]:
-        """Yields the keys with a prefix, or from `begin` to before `end`, in order. Each page has its own timeout."""
-        self._refuse_session("a scan")
-        request = _range(prefix=prefix, begin=begin, end=end, routing_key=routing_key)
-        request.update(reverse=reverse, keys_only=keys_only, single_page=True)
-        while limit is None or limit > 0:
-            call = Call(self._cluster, self._timeout, self.name,
-                        feature_level=_FEATURE_LEVEL_OF_REVERSE if reverse else 0)
-            request["limit"] = limit or 0
-            page = await call.run(lambda header: call.node.call(
-                "KeyValue.Scan", {"header": header | self._read_header, **request}, call.seconds))
-            for entry in page.entries:
-                yield Entry(entry.key, entry.value, entry.version.hex(), entry.ttl_ms / 1000 or None,
-                            tuple(entry.siblings))
-            if not page.next_page_token:
-                return
-            request["page_token"] = page.next_page_token
-            limit = limit and limit - len(page.entries)
+        """Yields the keys with the prefix, from `begin` to before `end`, in order. Each page has its own timeout."""
+        scan = self._scan(limit or 0, reverse, keys_only, prefix=prefix, begin=begin, end=end, routing_key=routing_key)
+        while not scan.has_ended and (limit is None or limit > 0):
+            for entry in (entries := await scan.read(limit or 0, self._timeout)):
+                yield entry
+            limit = limit and limit - len(entries)
+
+    async def page(self, prefix: Data = b"", *, cursor: str | None = None, limit: int = 100, begin: Data = b"",
+                   end: Data = b"", reverse: bool = False, keys_only: bool = False, routing_key: Data = b"") -> Page:
+        """Returns up to `limit` entries of a `scan`. Its cursor continues a call with the same range, in any process.
+
+        A cursor that is wrong raises NotDoneError with the reason INVALID_FIELD. The last page may be empty.
+        """
+        scan = self._scan(limit, reverse, keys_only, prefix=prefix, begin=begin, end=end, routing_key=routing_key)
+        if not 0 < limit < 2**63:
+            raise ValueError(f"limit must be at least 1, and fit 63 bits, not {limit}")
+        if not isinstance(cursor, str | None):
+            raise op.wrong_type("cursor", "str or None", cursor)
+        scan.continue_at(cursor or "")
+        entries: list[Entry] = []
+        deadline = now() + self._timeout
+        while not scan.has_ended and len(entries) < limit:
+            entries += await scan.read(limit - len(entries), deadline - now())
+        return Page(entries, None if scan.has_ended else scan.cursor)
 
     def watch(self, prefix: Data = b"", *, key: Data | None = None, begin: Data = b"", end: Data = b"",
               routing_key: Data = b"", from_now: bool = False, resume_token: bytes = b"", fail_on_gap: bool = False,
               keys_only: bool = False) -> Watch:
         """Follows a key, a prefix or a range: the current state unless `from_now`, then every change."""
-        request = _range(prefix=prefix, key=b"" if key is None else key, begin=begin, end=end, routing_key=routing_key,
-                         resume_token=resume_token)
+        request = range_of(prefix=prefix, key=b"" if key is None else key, begin=begin, end=end,
+                           routing_key=routing_key, resume_token=resume_token)
         if key is not None and not request["key"]:
             raise ValueError("key must not be empty")
         request.update(from_now=bool(from_now), fail_on_gap=bool(fail_on_gap), keys_only=bool(keys_only))
@@ -179,12 +243,38 @@ class Keyspace:
         """
         self._refuse_session("a lock")
         keyspace = Keyspace(self._cluster, self.name, self._timeout).with_options(read="linearizable")
-        return Lock(keyspace, op.to_bytes("name", name), op.to_seconds(ttl), op.to_bytes("value", value),
-                    None if wait is None else max(op.to_seconds(wait), 0), on_lost)
+        return Lock(keyspace, op.to_bytes("name", name), op.to_seconds(ttl, "ttl"), op.to_bytes("value", value),
+                    None if wait is None else max(op.to_seconds(wait, "wait"), 0), on_lost)
 
     def _refuse_session(self, what: str) -> None:
         if self._session is not None:
             raise ValueError(f"a session does not cover {what}; use the keyspace without it")
+
+    def _scan(self, limit: int, reverse: bool, keys_only: bool, **bounds: Data) -> Scan:
+        self._refuse_session("a scan")
+        if not hasattr(limit, "__index__"):
+            raise op.wrong_type("limit", "an int", limit)
+        return Scan(self._cluster, self.name, self._read_header,
+                    range_of(**bounds) | {"reverse": bool(reverse), "keys_only": bool(keys_only)})
+
+    def _batch_call(self, operations: list[Operation], timeout: float, request_id: str | None) -> Call:
+        return Call(self._cluster, timeout, self.name, writes=any(each.writes for each in operations),
+                    request_id=request_id, ids=len(operations), size=sum(each.size for each in operations),
+                    feature_level=max(each.feature_level for each in operations))
+
+    def _repeat_of(self, operation: Operation) -> Repeat:
+        return lambda again: self.execute(operation, again)
+
+    async def _send_part(self, part: list[Operation], timeout: float) -> list[Result]:
+        if not part:
+            return []
+        if part[0].size <= BYTES_MAX or timeout <= 0:
+            call = self._batch_call(part, timeout, None)
+            return await IndependentBatch(call, part, self._write_header).run(None, self._repeat_of)
+        try:  # no batch can carry it
+            return [await self.with_options(timeout=timeout).execute(part[0])]
+        except QuorateError as error:
+            return [Result(part[0].key, error=error)]
 
     async def _execute(self, operation: Operation, convert: Callable[[Result], T], request_id: str | None = None) -> T:
         if operation.kind not in _METHODS:
@@ -210,6 +300,8 @@ class Keyspace:
             if len(self._cluster.open_calls) > 1 and operation.size <= LARGE_BYTES:
                 response = await call.node.shared_pipeline().send(operation.kind, request, call.seconds, call.deadline)
             else:
+                if not self._cluster.runtime.may_block():
+                    call.node.shared_pipeline()  # without an open stream, gRPC starts a thread for each such call
                 response = await call.node.call(_METHODS[operation.kind], request, call.seconds)
         except Failure as failure:
             if session is not None and failure.detail is not None:

@@ -9,7 +9,7 @@ from collections.abc import Callable
 from typing import TYPE_CHECKING
 
 from . import op
-from ._call import backoff
+from ._call import backoff, log
 from ._errors import ConditionFalseError, NotDoneError, QuorateError, UnknownOutcomeError
 from ._runtime import now
 
@@ -21,6 +21,8 @@ _DRIFT = 0.02
 # How often an abandoned put is repeated, to learn whether there is a key to remove.
 _ABANDONED_REPEATS_MAX = 3
 _CONFIRMATIONS_MAX = 3
+# A cancelled caller waits this long for the removal, in case it closes the client or exits next.
+_CANCELLED_SECONDS = 1
 # Well within the time for which nodes remember a request.
 _RENEWAL_SECONDS_MAX = 60
 _TRANSIENT = ("UNREACHABLE", "DEADLINE", "NOT_LEADER", "NO_LEADER", "LEADER_LOST", "WRONG_NODE", "STALE_EPOCH",
@@ -34,19 +36,21 @@ def is_transient(error: QuorateError) -> bool:
 
 class Lease:
     """It is held for its ttl, less the drift, from the *start* of the last successful call, because the node may count
-    from any attempt of that call. A task of its own does the work, so that a caller who gives up leaves no key."""
+    from any attempt of that call. A thread of its own takes it, so that a caller who gives up leaves no key."""
 
     def __init__(self, keyspace: "Keyspace", key: bytes, value: bytes, ttl: float,
                  on_lost: Callable[[], object] | None = None) -> None:
         self.key, self.token = key, ""
         self._keyspace, self._ttl, self._on_lost = keyspace, ttl, on_lost
-        runtime = keyspace._cluster.runtime
+        runtime = self._runtime = keyspace._cluster.runtime
         self._mutex, self._process = threading.Lock(), os.getpid()
         self._held_until = -math.inf  # never extended once it has passed
         self._was_taken = self._is_released = False
         self._error: QuorateError = NotDoneError("the cluster did not answer in time", "DEADLINE")
-        self._decided, self._ended = runtime.signal(), runtime.signal()
-        runtime.spawn(self._run(value))
+        self._ended = runtime.signal()
+        self._taken_at = -math.inf
+        keyspace._cluster.on_close.add(self.lose)
+        self._decided = runtime.spawn(self._decide(value))
 
     def held_for(self) -> float:
         if self._process != os.getpid():  # a forked process does not inherit the lease
@@ -59,8 +63,11 @@ class Lease:
         try:
             if not await self._decided.wait_for(deadline - now()) or not self._was_taken:
                 raise self._error
-        except BaseException:
+            self._runtime.spawn_for_caller(self._hold())
+        except BaseException as error:
             await self.release()
+            if not isinstance(error, QuorateError):
+                await self._decided.wait_for(_CANCELLED_SECONDS)
             raise
 
     async def release(self, timeout: float | None = None) -> bool:
@@ -72,8 +79,13 @@ class Lease:
             was_held, removes = now() < held_until, self._was_taken and not self._is_released
             self._is_released = True
         self._ended.set()
-        # A key that is gone after its time may have expired since the release.
-        return not (removes and await self._remove(timeout) and now() < held_until) and was_held
+        self._keyspace._cluster.on_close.discard(self.lose)
+        try:
+            # A key that is gone after its time may have expired since the release.
+            return not (removes and await self._remove(timeout) and now() < held_until) and was_held
+        except BaseException:
+            await self._runtime.spawn(self._remove(timeout)).wait_for(_CANCELLED_SECONDS)
+            raise
 
     def lose(self) -> None:
         """The key stays, since its holder may still be winding up."""
@@ -81,27 +93,26 @@ class Lease:
             self._held_until = -math.inf
         self._ended.set()
 
-    async def _run(self, value: bytes) -> None:
-        on_close = self._keyspace._cluster.on_close
-        on_close.add(self.lose)
+    async def _decide(self, value: bytes) -> None:
         try:
-            sent = await self._take(value)
+            self._taken_at = await self._take(value)
             with self._mutex:
                 if not (self._is_released or self._ended.is_set()):
-                    self._was_taken, self._held_until = True, self._end_for(sent)
-            self._decided.set()
-            if self._was_taken:
-                await self._renew(sent)
+                    self._was_taken, self._held_until = True, self._end_for(self._taken_at)
         except QuorateError as error:
             self._error = error
-        finally:
-            on_close.discard(self.lose)
-            self.lose()
-            self._decided.set()
-        if self.token and not self._was_taken:
+        if self.token and not self._was_taken and self._process == os.getpid():
             await self._remove()
-        elif self._was_taken and not self._is_released and self._on_lost is not None:
-            if inspect.isawaitable(returned := self._on_lost()):
+
+    async def _hold(self) -> None:
+        try:
+            await self._renew(self._taken_at)
+        finally:
+            self._keyspace._cluster.on_close.discard(self.lose)
+            self.lose()
+        if not self._is_released and self._process == os.getpid():
+            log.warning("the lock %r in keyspace %s is lost", self.key, self._keyspace.name)
+            if self._on_lost is not None and inspect.isawaitable(returned := self._on_lost()):
                 await returned
 
     async def _take(self, value: bytes) -> float:
@@ -116,7 +127,7 @@ class Lease:
                 request_id, failures, abandoned = error.request_id, failures + 1, abandoned + self._is_released
                 if not (error.can_retry and is_transient(error)) or abandoned > _ABANDONED_REPEATS_MAX:
                     raise
-                await self._keyspace._cluster.runtime.sleep(backoff(failures))
+                await self._runtime.sleep(backoff(failures))
         # A late answer, or the remembered one to a repeat, may be of a key that has expired since.
         confirmations = 0
         while now() >= sent + self._ttl / 2 and not self._is_released:

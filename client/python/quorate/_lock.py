@@ -4,10 +4,10 @@ import math
 import re
 import threading
 from collections.abc import Callable, Iterable
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 from . import op
-from ._call import Call, backoff, request_id_text
+from ._call import backoff, keyspace_info, request_id_text
 from ._errors import (ConditionFalseError, LockLostError, LockTimeoutError, NotDoneError, QuorateError,
                       UnknownOutcomeError)
 from ._lease import Lease, is_transient
@@ -49,9 +49,7 @@ class _Waiter:
             await self._leave()  # now, or a program that exits would leave a place that blocks others
             return lease
         except BaseException:
-            await self._leave()
-            if lease is not None:
-                await lease.release()
+            await (self._leave() if lease is None else lease.release())
             raise
 
     async def _wait(self, has_queue: bool) -> Lease | None:
@@ -78,17 +76,10 @@ class _Waiter:
     async def _has_queue(self) -> bool:
         """This is not retried beyond one timeout, since it is how a wrong address shows."""
         name = self._lock._keyspace.name
-        call = Call(self._cluster, self._timeout(), name)
-        call.needs_keyspace = True
-        if (known := self._cluster.keyspaces.get(name)) and known.is_quorum:
-            self._cluster.keyspaces.pop(name, None)  # it may have changed
-
-        async def attempt(header: dict[str, Any]) -> bool:
-            if call.keyspace_info and not call.keyspace_info.is_quorum:
-                return call.keyspace_info.routes_by_tag
+        info = await keyspace_info(self._cluster, name, self._timeout())
+        if info.is_quorum:
             raise NotDoneError(f"locks need raft replication, and {name} has quorum", "NEEDS_RAFT")
-
-        return await call.run(attempt)
+        return info.routes_by_tag
 
     async def _ahead(self) -> bytes | None:
         """Returns the key of the waiter directly ahead. A newcomer reads the queue too, or it would jump it."""
@@ -153,10 +144,15 @@ class Lock:
             raise ValueError('a lock\'s name may have a "}" only if it has a {tag}')
         if not _TTL_SECONDS_MIN <= ttl <= _TTL_SECONDS_MAX:
             raise ValueError(f"a lock's ttl must be {_TTL_SECONDS_MIN} s to {_TTL_SECONDS_MAX} s, not {ttl}")
+        if on_lost is not None and not callable(on_lost):
+            raise op.wrong_type("on_lost", "a function", on_lost)
         self.key, self._name = name, name.decode(errors="backslashreplace")
         self._keyspace, self._ttl, self._value, self._wait, self._on_lost = keyspace, ttl, value, wait, on_lost
         self._in_use = threading.Lock()
         self._lease: Lease | None = None
+
+    def __repr__(self) -> str:
+        return f"<quorate.Lock {self._name!r} in {self._keyspace.name}, {'held' if self.held else 'not held'}>"
 
     @property
     def held(self) -> bool:
@@ -193,7 +189,8 @@ class Lock:
         No clock is involved. If the lock is lost, it raises ConditionFalseError with `operation` None.
         """
         lease = self._acquired()
-        return await self._commit(lease, [*operations, op.check(self.key, if_version=lease.token)], None)
+        check = op.check(self.key, if_version=lease.token)
+        return await self._commit(lease, [*op.to_operations(operations), check], None)
 
     async def _commit(self, lease: Lease, operations: list[Operation], request_id: str | None) -> list[Result]:
         keyspace, cluster = self._keyspace, self._keyspace._cluster

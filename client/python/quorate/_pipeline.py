@@ -114,9 +114,9 @@ class Pipeline:
     async def _read(self) -> None:
         why = None
         try:
-            stream = self._connection.pipeline(self._messages())
+            stream = self._connection.pipeline(self._messages(), self.stop_sending)
             while True:
-                response = await stream.read()
+                response = stream.read()
                 is_first, self._heard_at = self._heard_at == -math.inf, now()
                 if response.closing:
                     self.stop_sending()

@@ -5,6 +5,7 @@ from typing import Any
 
 from ._errors import QuorateError
 from ._messages import words
+from ._values import json_of, text_of
 from .op import Operation
 
 
@@ -24,8 +25,20 @@ class Receipt:
     applied_index: int
 
 
+class _HasValue:
+    __slots__ = ()
+
+    def text(self: Any) -> str | None:
+        """Returns the value as text, or None if there is none."""
+        return text_of(self.key, self.value)
+
+    def json(self: Any) -> Any:
+        """Returns the value's parsed JSON, or None if there is none."""
+        return json_of(self.key, self.value)
+
+
 @dataclasses.dataclass(slots=True)
-class Result:
+class Result(_HasValue):
     """The result of one operation."""
 
     key: bytes
@@ -41,7 +54,7 @@ class Result:
 
 
 @dataclasses.dataclass(slots=True)
-class Entry:
+class Entry(_HasValue):
     """One key of a scan."""
 
     key: bytes
@@ -52,7 +65,15 @@ class Entry:
 
 
 @dataclasses.dataclass(slots=True)
-class Event:
+class Page:
+    """One page of a scan."""
+
+    entries: list[Entry]
+    cursor: str | None  # of the next page, and safe in a URL; None: this is the last one
+
+
+@dataclasses.dataclass(slots=True)
+class Event(_HasValue):
     """One event of a watch.
 
     To mirror the keys, clear the copy on "reset", store the key on "present" and "put", and remove it on "delete" and

@@ -1,15 +1,15 @@
 """How the library waits.
 
-All logic is written once, as coroutines that wait only through a Runtime. The coroutines of BlockingRuntime block
-their thread and never suspend, so `finish` runs any call to its end without an event loop.
+All logic is written once, as coroutines that wait only through a Runtime. Those of this Runtime block their thread and
+never suspend, so `finish` runs any call to its end without an event loop.
 """
 
-import os
+import contextlib
 import sys
 import threading
 import time
 from collections.abc import AsyncIterator, Coroutine, Iterator
-from typing import Any, Protocol, TypeVar
+from typing import Any, TypeVar
 
 import grpc
 
@@ -21,38 +21,10 @@ def now() -> float:
     return time.clock_gettime(time.CLOCK_BOOTTIME) if sys.platform == "linux" else time.monotonic()
 
 
-class Signal(Protocol):
-    """Like threading.Event."""
-
-    def set(self) -> None: ...
-    def clear(self) -> None: ...
-    def is_set(self) -> bool: ...
-    async def wait_for(self, seconds: float) -> bool: ...
-
-
-class Runtime(Protocol):
-    @property
-    def channels(self) -> Any:
-        """The module of gRPC that makes channels."""
-
-    def owner(self) -> object:
-        """Returns what connections belong to. They are useless under another owner."""
-
-    def signal(self) -> Signal: ...
-    async def sleep(self, seconds: float) -> None: ...
-    def spawn(self, work: Coroutine[Any, Any, None]) -> None: ...
-
-    def for_caller(self, work: Coroutine[Any, Any, Any]) -> Any:
-        """Returns what a public method would: the result, or an awaitable."""
-
-    async def result(self, returned: Any) -> Any:
-        """Waits for what a method of gRPC returned."""
-
-    async def read(self, stream: Any) -> Any:
-        """Returns the next message, or None at the end."""
-
-    def requests(self, messages: AsyncIterator[Any]) -> Any:
-        """Returns the argument for a call that streams requests."""
+def has_greenlets() -> bool:
+    """Returns whether gevent has replaced the threads. A server may do that long after the import."""
+    monkey = sys.modules.get("gevent.monkey")
+    return monkey is not None and bool(monkey.is_module_patched("threading"))
 
 
 def finish(work: Any) -> Any:
@@ -72,34 +44,83 @@ def iterate(items: AsyncIterator[T]) -> Iterator[T]:
         yield item
 
 
-class _ThreadSignal(threading.Event):
+class Signal:
+    """Like threading.Event. It has no lock of its own that a fork or an interrupt could leave held."""
+
+    def __init__(self) -> None:
+        self._is_set = False
+        self._waiters: list[Any] = []  # each has `release`
+
+    def set(self) -> None:
+        self._is_set = True
+        for waiter in self._waiters[:]:
+            with contextlib.suppress(RuntimeError):  # another thread has woken it, or its event loop is closed
+                waiter.release()
+
+    def clear(self) -> None:
+        self._is_set = False
+
+    def is_set(self) -> bool:
+        return self._is_set
+
+    def wait(self, seconds: float) -> bool:
+        waiter = threading.Lock()
+        waiter.acquire()
+        self._waiters.append(waiter)
+        try:
+            # A late wake-up may be of a `set` that was cleared since.
+            end = now() + min(seconds, threading.TIMEOUT_MAX / 2)
+            while not self._is_set and waiter.acquire(timeout=max(end - now(), 0)):
+                pass
+        finally:
+            self._waiters.remove(waiter)
+        return self._is_set
+
     async def wait_for(self, seconds: float) -> bool:
-        return self.wait(min(seconds, threading.TIMEOUT_MAX / 2))
+        return self._is_set or self.wait(seconds)
 
 
-class BlockingRuntime:
-    channels: Any = grpc
-
-    def owner(self) -> object:
-        return os.getpid()
-
+class Runtime:
     def signal(self) -> Signal:
-        return _ThreadSignal()
+        return Signal()
 
     async def sleep(self, seconds: float) -> None:
-        time.sleep(seconds)
+        await self.signal().wait_for(seconds)
 
-    def spawn(self, work: Coroutine[Any, Any, None]) -> None:
-        threading.Thread(target=finish, args=(work,), name="quorate", daemon=True).start()
+    def spawn(self, work: Coroutine[Any, Any, Any]) -> Signal:
+        """Runs it in a thread, which outlasts a cancellation and an event loop. Returns the signal of its end."""
+        ended = self.signal()
+
+        def run() -> None:
+            try:
+                finish(work)
+            finally:
+                ended.set()
+
+        if has_greenlets():  # as a Thread, it would end with a traceback in a forked child
+            sys.modules["gevent"].spawn(run)
+        else:
+            threading.Thread(target=run, name="quorate", daemon=True).start()
+        return ended
+
+    def spawn_for_caller(self, work: Coroutine[Any, Any, None]) -> None:
+        """Runs it in the caller's event loop, if there is one."""
+        self.spawn(work)
 
     def for_caller(self, work: Coroutine[Any, Any, Any]) -> Any:
+        """Returns what a public method would: the result, or an awaitable."""
         return finish(work)
 
-    async def result(self, returned: Any) -> Any:
-        return returned
+    def may_block(self) -> bool:
+        """Under gevent, each call that blocks inside gRPC takes one of ten threads."""
+        return not has_greenlets()
 
-    async def read(self, stream: Any) -> Any:
-        return next(stream, None)
-
-    def requests(self, messages: AsyncIterator[Any]) -> Any:
-        return iterate(messages)
+    async def result(self, future: grpc.Future) -> Any:
+        done = self.signal()
+        future.add_done_callback(lambda _: done.set())
+        try:
+            await done.wait_for(threading.TIMEOUT_MAX)
+        except BaseException:
+            future.cancel()
+            raise
+        return future.result()

@@ -1,75 +1,84 @@
-"""The Runtime of quorate.asyncio."""
+"""The Runtime of quorate.asyncio. It suspends in any event loop, and blocks in the library's own threads.
+
+docs/decisions/0039-python-closes-its-channels-at-a-fork.md says why it does not use grpc.aio.
+"""
 
 import asyncio
-import functools
-import math
-from collections.abc import AsyncIterator, Coroutine
+import collections
+import threading
+from collections.abc import Coroutine
 from typing import Any
 
-import grpc.aio
-
-from ._runtime import Signal
+from ._runtime import Runtime, Signal, now
 
 
-def _wake(waiter: asyncio.Future[None]) -> None:
-    if not waiter.done():
-        waiter.set_result(None)
+def _wake(future: asyncio.Future[None]) -> None:
+    if not future.done():
+        future.set_result(None)
 
 
-class _LoopSignal:
-    """Unlike asyncio.Event, it waits with a timeout without a task of its own."""
+class _Wakeups:
+    """Wakes one event loop once for all the answers of a message."""
 
-    def __init__(self) -> None:
-        self._is_set = False
-        self._waiters: dict[asyncio.Future[None], None] = {}
+    def __init__(self, loop: asyncio.AbstractEventLoop) -> None:
+        self.loop = loop
+        self._futures: collections.deque[asyncio.Future[None]] = collections.deque()
+        self._is_scheduled = False
 
-    def set(self) -> None:
-        self._is_set = True
-        for waiter in self._waiters:
-            _wake(waiter)
+    def add(self, future: asyncio.Future[None]) -> None:
+        self._futures.append(future)
+        if not self._is_scheduled:
+            self._is_scheduled = True
+            self.loop.call_soon_threadsafe(self._run)
 
-    def clear(self) -> None:
-        self._is_set = False
+    def _run(self) -> None:
+        self._is_scheduled = False
+        while self._futures:
+            _wake(self._futures.popleft())
 
-    def is_set(self) -> bool:
-        return self._is_set
 
+_thread = threading.local()
+
+
+class _Waiter:
+    def __init__(self, loop: asyncio.AbstractEventLoop) -> None:
+        wakeups: _Wakeups | None = getattr(_thread, "wakeups", None)
+        if wakeups is None or wakeups.loop is not loop:
+            wakeups = _thread.wakeups = _Wakeups(loop)
+        self._wakeups, self.future = wakeups, loop.create_future()
+
+    def release(self) -> None:
+        self._wakeups.add(self.future)
+
+
+class _LoopSignal(Signal):
     async def wait_for(self, seconds: float) -> bool:
-        if not self._is_set:
-            loop = asyncio.get_running_loop()
-            waiter = loop.create_future()
-            self._waiters[waiter] = None
-            timer = None if seconds == math.inf else loop.call_later(seconds, _wake, waiter)
+        if (loop := asyncio._get_running_loop()) is None:
+            return await super().wait_for(seconds)
+        end = now() + min(seconds, threading.TIMEOUT_MAX)
+        while not self._is_set:
+            waiter = _Waiter(loop)
+            timer = loop.call_later(end - now(), _wake, waiter.future)
+            self._waiters.append(waiter)
             try:
-                await waiter
+                if not self._is_set:
+                    await waiter.future
             finally:
-                del self._waiters[waiter]
-                if timer:
-                    timer.cancel()
+                self._waiters.remove(waiter)
+                timer.cancel()
+            if now() >= end:
+                break
         return self._is_set
 
 
-class AsyncioRuntime:
+class AsyncioRuntime(Runtime):
     def __init__(self) -> None:
-        self._tasks: set[asyncio.Task[None]] = set()  # the loop refers to its tasks only weakly
-
-    @functools.cached_property
-    def channels(self) -> Any:
-        # This reference is never released. With its last one, grpc.aio joins a thread, which may be waiting for the
-        # event loop to take the events of some hundred calls that have just ended.
-        grpc.aio.init_grpc_aio()
-        return grpc.aio
-
-    def owner(self) -> object:
-        return asyncio.get_running_loop()
+        self._tasks: set[asyncio.Task[None]] = set()  # a loop refers to its tasks only weakly
 
     def signal(self) -> Signal:
         return _LoopSignal()
 
-    async def sleep(self, seconds: float) -> None:
-        await asyncio.sleep(seconds)
-
-    def spawn(self, work: Coroutine[Any, Any, None]) -> None:
+    def spawn_for_caller(self, work: Coroutine[Any, Any, None]) -> None:
         task = asyncio.create_task(work)
         self._tasks.add(task)
         task.add_done_callback(self._tasks.discard)
@@ -77,12 +86,5 @@ class AsyncioRuntime:
     def for_caller(self, work: Coroutine[Any, Any, Any]) -> Any:
         return work
 
-    async def result(self, returned: Any) -> Any:
-        return await returned
-
-    async def read(self, stream: Any) -> Any:
-        message = await stream.read()
-        return None if message is grpc.aio.EOF else message
-
-    def requests(self, messages: AsyncIterator[Any]) -> Any:
-        return messages
+    def may_block(self) -> bool:
+        return asyncio._get_running_loop() is None

@@ -14,6 +14,7 @@ from ._failure import DEADLINE_EXCEEDED, UNAVAILABLE, Failure
 from ._messages import words
 from ._results import Event
 from ._runtime import now
+from .op import to_seconds
 
 # A node sends a message every 5 s, so two are missing.
 _SILENCE_SECONDS_MAX = 12
@@ -33,11 +34,12 @@ class _Feed:
         self._message: Any = None
         self._stream: Stream | None = None
         self._silent_at = math.inf
-        self._error: QuorateError = NotDoneError("the client is closed, or its event loop has ended", "CLOSED")
+        self._error: QuorateError = NotDoneError("the client is closed", "CLOSED")
         self._has_ended = False
         self._process = os.getpid()
         self.is_closed = False
-        call.cluster.runtime.spawn(self._run())
+        call.cluster.open_watches.add(self)
+        call.cluster.runtime.spawn(self._run(len(call.cluster.open_watches)))
 
     async def take(self, deadline: float) -> Any:
         """Returns None after the deadline, and once it is closed."""
@@ -67,12 +69,11 @@ class _Feed:
         self._taken.set()
         self._arrived.set()
 
-    async def _run(self) -> None:
+    async def _run(self, count: int) -> None:
         open_watches, on_close = self._call.cluster.open_watches, self._call.cluster.on_close
-        open_watches.add(self)
         on_close.add(self._taken.set)
         try:
-            if len(open_watches) > _WATCHES_MAX:
+            if count > _WATCHES_MAX:
                 raise NotDoneError(f"a client may have {_WATCHES_MAX} open watches; use another", "QUEUE_FULL")
             await self._call.run(self._read)
         except QuorateError as error:
@@ -92,7 +93,7 @@ class _Feed:
         try:
             # Closing sets _taken too, and the next message would replace one that is unread.
             while not (self.is_closed or self._call.cluster.is_closed):
-                self._message = message = await stream.read()
+                self._message = message = stream.read()
                 self._silent_at = self._call.deadline = math.inf  # a watch that has begun never gives up
                 self._call.note_progress()
                 if message.resume_token:
@@ -138,7 +139,7 @@ class Watch:
 
     async def next(self, timeout: float | None = None) -> Event | None:
         """Returns the next event, or None if `timeout` seconds pass or the watch is closed."""
-        deadline = math.inf if timeout is None else now() + timeout
+        deadline = math.inf if timeout is None else now() + to_seconds(timeout, "timeout")
         while self._is_closed or not self._events:
             if not await self._receive(deadline):
                 return None

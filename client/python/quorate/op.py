@@ -4,6 +4,8 @@ import dataclasses
 import datetime
 import enum
 import math
+import numbers
+from collections.abc import Iterable
 from typing import Any
 
 __all__ = ["NEVER", "Operation", "check", "delete", "get", "increment", "put", "touch"]
@@ -39,6 +41,32 @@ class Operation:
         return self.kind not in ("get", "check")
 
 
+def wrong_type(what: str, wanted: str, given: object) -> TypeError:
+    return TypeError(f"{what} must be {wanted}, not {type(given).__name__}")
+
+
+def to_list(what: str, items: Iterable[Any]) -> list[Any]:
+    """A string would pass for a list of its letters."""
+    if isinstance(items, (str, bytes, bytearray, memoryview)) or not isinstance(items, Iterable):
+        raise wrong_type(what, "a list", items)
+    return list(items)
+
+
+def to_pairs(what: str, items: Iterable[Any]) -> list[Any]:
+    pairs = [to_list(f"each of {what}", each) for each in to_list(what, items)]
+    if any(len(each) != 2 for each in pairs):
+        raise ValueError(f"each of {what} must have two parts")
+    return pairs
+
+
+def to_operations(operations: Iterable[Operation]) -> list[Operation]:
+    listed = to_list("operations", operations)
+    for each in listed:
+        if not isinstance(each, Operation):
+            raise wrong_type("an operation", "one of quorate.op", each)
+    return listed
+
+
 def to_bytes(what: str, data: Data) -> bytes:
     if isinstance(data, str):
         return data.encode()
@@ -46,21 +74,30 @@ def to_bytes(what: str, data: Data) -> bytes:
         return bytes(data)
     if isinstance(data, int) and not isinstance(data, bool):
         return b"%d" % data
-    raise TypeError(f"{what} must be str, bytes or int, not {type(data).__name__}")
+    raise wrong_type(what, "str, bytes or int", data)
 
 
-def to_seconds(time: Seconds) -> float:
+def to_seconds(time: Seconds, what: str = "a time") -> float:
+    if not isinstance(time, (float, int, datetime.timedelta, numbers.Number)):
+        raise wrong_type(what, "a number of seconds or a timedelta", time)
     return time.total_seconds() if isinstance(time, datetime.timedelta) else time
 
 
 def to_ms(what: str, time: Seconds) -> int:
     """Nodes take 0 for "never", so a time that has run out must not become that."""
-    seconds = to_seconds(time)
+    seconds = to_seconds(time, what)
     if seconds == NEVER:
         return 0
     if not 0 < seconds <= _TTL_SECONDS_MAX:
         raise ValueError(f"{what} must be above 0 s and at most 100 years, not {time}")
     return max(1, round(seconds * 1000))
+
+
+def _version(text: str) -> bytes:
+    try:
+        return bytes.fromhex(text)
+    except (TypeError, ValueError) as error:
+        raise type(error)(f"if_version must be the version of a result, not {text!r:.80}") from None
 
 
 def _condition(if_absent: bool, if_present: bool, if_version: str | None | Unset,
@@ -70,7 +107,7 @@ def _condition(if_absent: bool, if_present: bool, if_version: str | None | Unset
     if if_present:
         tests.append({"if_present": True})
     if if_version is not UNSET:
-        tests.append({"if_absent": True} if if_version is None else {"if_version": bytes.fromhex(if_version)})
+        tests.append({"if_absent": True} if if_version is None else {"if_version": _version(if_version)})
     if if_value is not UNSET:
         tests.append({"if_absent": True} if if_value is None else {"if_value": to_bytes("if_value", if_value)})
     if len(tests) > 1:

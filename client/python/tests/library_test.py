@@ -35,7 +35,7 @@ def wait_until(condition):
         time.sleep(0.02)
 
 
-class LibraryTest(unittest.TestCase):
+class KeyspaceTest(unittest.TestCase):
 
     def setUp(self):
         self.client = quorate.connect(NODE, timeout=PATIENCE_S)
@@ -44,6 +44,9 @@ class LibraryTest(unittest.TestCase):
         self.client.create_keyspace(self.name, replicas=1, partitions=2)
         self.addCleanup(self.client.drop_keyspace, self.name)
         self.keys = self.client.keyspace(self.name)
+
+
+class LibraryTest(KeyspaceTest):
 
     def test_the_retry_budget_delays_a_flood_but_ends_no_call(self):
         def pause(keyspace, timeout, is_urgent=False):
