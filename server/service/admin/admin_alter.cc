@@ -158,8 +158,11 @@ absl::StatusOr<kv::v1::Keyspace> KeyspaceAfter(const absl::StatusOr<ClusterState
 void NodeAdminService::Handle(const CallContext& call, const kv::v1::AlterKeyspaceRequest& request,
                               Reply<kv::v1::AlterKeyspaceResponse> reply) {
   const auto change = NewChange(call, request.dry_run());
-  change->plan =
-      [asked = request](const ClusterView& view) -> absl::StatusOr<std::optional<ClusterCommand>> {
+  kv::v1::AlterKeyspaceRequest asked = request;
+  if (asked.policy().replicas() == 0) {
+    asked.mutable_policy()->set_replicas(parts_.default_replicas);
+  }
+  change->plan = [asked](const ClusterView& view) -> absl::StatusOr<std::optional<ClusterCommand>> {
     const auto keyspace = RequireKeyspace(view, asked.name());
     if (!keyspace.ok()) {
       return keyspace.status();
