@@ -20,7 +20,8 @@ target_include_directories(quorate_client_core PUBLIC include)
 
 # What users link.
 quorate_library(quorate_client
-  SOURCES src/call_future.cc src/client.cc src/keyspace.cc src/scanned_entries.cc src/transaction.cc
+  SOURCES src/call_future.cc src/client.cc src/keyspace.cc src/many_keys.cc src/scanned_entries.cc
+          src/transaction.cc
           src/lock/election.cc src/lock/lock.cc
           src/transport/grpc_call.cc src/transport/grpc_pipeline.cc src/transport/grpc_transport.cc
           src/transport/grpc_watch.cc src/transport/token_file.cc
@@ -28,7 +29,8 @@ quorate_library(quorate_client
   DEPENDS quorate_client_core quorate_common_grpc absl::btree absl::flat_hash_map)
 
 quorate_test(client_test
-  SOURCES src/client_core_test.cc src/grpc_client_test.cc src/result_test.cc src/session_test.cc
+  SOURCES src/client_core_test.cc src/grpc_client_test.cc src/many_keys_test.cc src/result_test.cc
+          src/session_test.cc
           src/admin/alter_call_test.cc src/admin/policy_knobs_test.cc
           src/batch/batch_call_test.cc src/batch/split_batch_test.cc
           src/calls/attempt_timeouts_test.cc src/calls/direct_call_test.cc src/calls/expiry_call_test.cc

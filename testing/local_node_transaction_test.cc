@@ -75,6 +75,32 @@ TEST_F(LocalNodeTransactionTest, AFunctionRunsAgainIfWhatItReadHasChangedHowever
   }
 }
 
+TEST_F(LocalNodeTransactionTest, AnIncrementCountsOnlyIfWhatItReadStillHolds) {
+  for (const char* first : {"1", "07"}) {
+    ASSERT_TRUE(client_->keyspace("left").Put("n", first).ok());
+    std::vector<int64_t> sums;
+    const auto result = client_->Transact([&](Transaction& transaction) {
+      sums.push_back(transaction.Increment("left", "n").value);
+      EXPECT_TRUE(sums.size() > 1 || client_->keyspace("left").Put("n", "10").ok());
+      return absl::OkStatus();
+    });
+    EXPECT_TRUE(result.ok()) << result.status;
+    EXPECT_EQ(sums.back(), 11);
+    EXPECT_EQ(client_->keyspace("left").Get("n").value, "11");
+  }
+}
+
+TEST_F(LocalNodeTransactionTest, IncrementsMayAddUpToMoreThanOneDelta) {
+  const auto left = client_->keyspace("left");
+  ASSERT_TRUE(left.PutMany({{"n", "-5"}}, std::chrono::hours(1)).ok());
+  EXPECT_TRUE(client_->Transact([](Transaction& transaction) {
+    transaction.Increment("left", "n", INT64_MAX);
+    return transaction.Increment("left", "n", 5).status;
+  }));
+  EXPECT_EQ(left.Get("n").value, std::to_string(INT64_MAX));
+  EXPECT_TRUE(left.Get("n").ttl);
+}
+
 TEST_F(LocalNodeTransactionTest, AFailedReadEndsTheTransactionEvenIfTheFunctionIgnoresIt) {
   const auto result = client_->Transact([](Transaction& transaction) {
     transaction.Put("left", "k", transaction.Get("missing", "k").value_or("default"));

@@ -176,6 +176,14 @@ KeyspaceHandle Client::keyspace(std::string_view name) {
   return UncheckedKeyspace(std::string(name));
 }
 
+ClusterPingResult Client::Ping(const AdminOptions& options) {
+  const MonotonicTime began = parts_->core->Now();
+  // No keyspace has this name, so the answer is small.
+  const auto answer =
+      Blocking<ClusterStateResult>(*this, &ClientCore::GetKeyspaceState, std::string("?"), options);
+  return {static_cast<const Result&>(answer), parts_->core->Now() - began};
+}
+
 InitResult Client::Init(const std::string& address, bool force, const AdminOptions& options) {
   return Blocking<InitResult>(*this, &ClientCore::Init, address, force, options);
 }

@@ -14,6 +14,7 @@
 #include "client/src/calls/write_validation.h"
 #include "client/src/convert.h"
 #include "common/random.h"
+#include "common/routing_key.h"
 #include "fmt/format.h"
 #include "proto/error_detail.h"
 
@@ -48,13 +49,13 @@ std::shared_ptr<CoreParts> MakeParts(const ClientCoreOptions& options) {
   parts->on_retry = options.on_retry;
   parts->router = std::make_shared<Router>(options.endpoints);
   parts->ids = std::make_shared<RequestIds>(options.client_id.value_or(ClientIdFrom(options.seed)));
-  parts->refresher = std::make_shared<Refresher>(parts->transport, parts->clock, parts->router,
-                                                 parts->ids, parts->Turn() >> 1);
+  parts->refresher = std::make_shared<Refresher>(parts->transport, parts->clock, parts->executor,
+                                                 parts->router, parts->ids, parts->Turn() >> 1);
   parts->stale_read_detector = std::make_shared<StaleReadDetector>(
       parts->transport, parts->clock, parts->router, options.on_breach);
   parts->wait_list = std::make_shared<WaitList>(parts->executor);
-  parts->attempt_timeouts =
-      std::make_shared<AttemptTimeouts>(parts->transport, parts->clock, parts->executor);
+  parts->attempt_timeouts = std::make_shared<AttemptTimeouts>(parts->transport, parts->clock,
+                                                              parts->executor, parts->router);
   return parts;
 }
 
@@ -97,6 +98,22 @@ absl::Status SetReadMode(const ReadOptions& options, kv::v1::RequestHeader* head
   header->set_read_mode(static_cast<kv::v1::ReadMode>(*spec->read));
   header->set_quorum(static_cast<kv::v1::QuorumSize>(options.quorum));
   return absl::OkStatus();
+}
+
+// A node takes either a prefix or bounds, so both are sent as their intersection.
+void SetBounds(const ScanRange& range, kv::v1::ScanRequest* request) {
+  if (range.prefix.empty() || (range.begin.empty() && range.end.empty())) {
+    request->set_prefix(range.prefix);
+    request->set_begin(range.begin);
+    request->set_end(range.end);
+    return;
+  }
+  std::string end = PrefixEnd(range.prefix);
+  if (!range.end.empty() && (end.empty() || range.end < end)) {
+    end = range.end;
+  }
+  request->set_begin(std::max(range.prefix, range.begin));
+  request->set_end(end.empty() ? end : std::max(end, request->begin()));
 }
 
 OperationSpec WriteSpec(const std::string& keyspace, std::string_view key, MonotonicTime deadline,
@@ -376,9 +393,7 @@ void ClientCore::Scan(const std::string& keyspace, const ScanRange& range,
                       const ScanOptions& options, Handler<ScanPage> handler) {
   kv::v1::ScanRequest request;
   request.mutable_header()->set_keyspace(keyspace);
-  request.set_prefix(range.prefix);
-  request.set_begin(range.begin);
-  request.set_end(range.end);
+  SetBounds(range, &request);
   request.set_routing_key(range.routing_key);
   request.set_limit(options.limit);
   request.set_page_bytes(options.page_bytes);
@@ -391,7 +406,8 @@ void ClientCore::Scan(const std::string& keyspace, const ScanRange& range,
   spec.keyspace = keyspace;
   spec.routing = range.routing_key;
   spec.deadline = DeadlineAfter(options.timeout);
-  const ReadOptions read{.read = options.read, .staleness_bound = options.staleness_bound};
+  const ReadOptions read{
+      .read = options.read, .staleness_bound = options.staleness_bound, .quorum = options.quorum};
   if (auto status = SetReadMode(read, request.mutable_header(), &spec); !status.ok()) {
     handler(Refused<ScanPage>(status));
     return;
@@ -408,10 +424,10 @@ class FindOperation final : public Operation {
       : Operation(std::move(parts), std::move(spec)), handler_(std::move(handler)) {}
 
  private:
-  void Send(const Target& target, const AttemptHeader& attempt,
+  void Send(const Target& /*target*/, const AttemptHeader& attempt,
             MonotonicTime /*deadline*/) override {
     if (ClaimAnswer(attempt.mark, absl::OkStatus(), /*late_counts=*/false)) {
-      OnAttemptEnd(target, absl::OkStatus());
+      OnAttemptEnd({}, absl::OkStatus());  // a silent node must not pass for having answered
     }
   }
   void Finish(OperationResult ended) override { handler_(ResultOf<Result>(ended)); }

@@ -118,6 +118,9 @@ class ClientCore {
   // The same, with the hidden keyspaces among the others. It fills `hidden` before `handler` runs.
   void GetWholeState(const AdminOptions& options, HiddenKinds* hidden,
                      Handler<ClusterStateResult> handler);
+  // Reads the nodes, and only the keyspace of this name.
+  void GetKeyspaceState(const std::string& name, const AdminOptions& options,
+                        Handler<ClusterStateResult> handler);
   void CreateKeyspace(const std::string& name, const Policy& policy, const AdminOptions& options,
                       Handler<CreateKeyspaceResult> handler);
   void AlterKeyspace(const std::string& name, const Policy& policy, uint64_t policy_epoch,
@@ -163,6 +166,7 @@ class ClientCore {
                       const AdminOptions& options, Handler<RecoverClusterResult> handler);
 
  private:
+  friend class Keyspace;
   friend class LockLoop;
   friend class TransactionRuns;
 

@@ -6,6 +6,7 @@
 #include "client/src/calls/operation.h"
 #include "client/src/client_core.h"
 #include "client/src/wait.h"
+#include "common/stored_number.h"
 #include "fmt/format.h"
 #include "proto/error_detail.h"
 #include "quorate/client.h"
@@ -21,6 +22,27 @@ TransactionResult NotDone(absl::Status status, Reason reason) {
   result.status = std::move(status);
   result.outcome = Outcome::kNotDone;
   result.reason = reason;
+  return result;
+}
+
+IncrementResult Incremented(const GetResult& current, int64_t delta) {
+  IncrementResult result;
+  if (!current.ok() && !current.absent()) {
+    static_cast<Result&>(result) = static_cast<const Result&>(current);
+    return result;
+  }
+  const std::optional<int64_t> number = ParseStoredNumber(current.value_or("0"));
+  if (!number) {
+    return Refused<IncrementResult>(
+        MakeError(kv::v1::REASON_NOT_A_NUMBER, kv::v1::OUTCOME_NOT_DONE,
+                  "the key's value is not the decimal text of a 64-bit number"));
+  }
+  if (!SumFits(*number, delta)) {
+    return Refused<IncrementResult>(MakeError(kv::v1::REASON_NUMBER_OVERFLOW,
+                                              kv::v1::OUTCOME_NOT_DONE,
+                                              "the sum is out of the range of a 64-bit number"));
+  }
+  result.value = *number + delta;
   return result;
 }
 
@@ -79,6 +101,7 @@ class TransactionRuns {
     // never existed together.
     if (result.outcome != Outcome::kNotDone ||
         !(result.failed_step || result.reason == Reason::kRefused ||
+          result.reason == Reason::kNotANumber || result.reason == Reason::kNumberOverflow ||
           result.reason == Reason::kInvalidArgument ||
           result.reason == Reason::kKeyspaceNotFound)) {
       return result;
@@ -99,7 +122,10 @@ class TransactionRuns {
       BatchOperation operation{.kind = Kind::kCheck, .key = name.second};
       const bool deletes_nothing =
           use.read && use.read->absent() && use.write && use.write->kind == Kind::kDelete;
-      if (with_writes && use.write && !deletes_nothing) {
+      if (with_writes && use.write && use.write->kind == Kind::kIncrement) {
+        // An increment takes no condition, so the key also gets a check.
+        steps.insert(steps.begin() + writes++, {.keyspace = name.first, .operation = *use.write});
+      } else if (with_writes && use.write && !deletes_nothing) {
         operation = *use.write;
       }
       if (use.read) {
@@ -153,9 +179,9 @@ GetResult Transaction::Get(std::string_view keyspace, std::string_view key) {
     return Refused<GetResult>(
         MakeError(kv::v1::REASON_KEY_NOT_FOUND, kv::v1::OUTCOME_NOT_DONE, "no such key"));
   }
-  if (use.write) {
+  if (use.write && use.write->kind != BatchOperation::Kind::kTouch) {
     GetResult written;
-    written.value = use.write->value;
+    written.value = use.write->kind == BatchOperation::Kind::kPut ? use.write->value : use.sum;
     return written;
   }
   if (use.read) {
@@ -180,6 +206,44 @@ void Transaction::Put(std::string_view keyspace, std::string_view key, std::stri
 
 void Transaction::Delete(std::string_view keyspace, std::string_view key) {
   UseOf(keyspace, key).write = {.kind = BatchOperation::Kind::kDelete, .key = std::string(key)};
+}
+
+IncrementResult Transaction::Increment(std::string_view keyspace, std::string_view key,
+                                       int64_t delta,
+                                       std::optional<std::chrono::milliseconds> ttl) {
+  using Kind = BatchOperation::Kind;
+  IncrementResult result = Incremented(Get(keyspace, key), delta);
+  if (!result.ok()) {
+    failed_read_ = failed_read_.value_or(static_cast<const Result&>(result));
+    return result;
+  }
+  KeyUse& use = UseOf(keyspace, key);
+  use.sum = std::to_string(result.value);
+  if (!use.write) {
+    use.write = {.kind = Kind::kIncrement, .key = std::string(key), .delta = delta, .ttl = ttl};
+  } else if (use.write->kind != Kind::kIncrement) {
+    Put(keyspace, key, use.sum, use.write->kind == Kind::kDelete ? ttl : use.write->ttl);
+  } else if (SumFits(use.write->delta, delta)) {
+    use.write->delta += delta;
+  } else {  // the sum fits, but no single delta leads to it
+    Put(keyspace, key, use.sum, use.read.value_or(GetResult()).ttl.value_or(kNeverExpires));
+  }
+  return result;
+}
+
+bool Transaction::Touch(std::string_view keyspace, std::string_view key,
+                        std::chrono::milliseconds ttl) {
+  const GetResult current = Get(keyspace, key);
+  if (!current.ok()) {
+    return false;
+  }
+  KeyUse& use = UseOf(keyspace, key);
+  if (use.write && use.write->kind != BatchOperation::Kind::kTouch) {
+    Put(keyspace, key, current.value, ttl);
+  } else {
+    use.write = {.kind = BatchOperation::Kind::kTouch, .key = std::string(key), .ttl = ttl};
+  }
+  return true;
 }
 
 void Transaction::Check(std::string_view keyspace, std::string_view key,

@@ -70,6 +70,12 @@ BatchOperations OperationsIn(const json& command) {
   return operations;
 }
 
+ScanRange RangeOf(const json& fields) {
+  return {.prefix = fields.value("prefix", ""),
+          .begin = fields.value("begin", ""),
+          .end = fields.value("end", "")};
+}
+
 // The other libraries do not count an absent key as a failure.
 template <class R>
 json JsonOf(const R& result) {
@@ -104,6 +110,9 @@ json JsonOf(const R& result) {
                    {"context", absl::BytesToHexString(result.context)},
                    {"ttl_ms", result.ttl.value_or(milliseconds(0)).count()}});
   }
+  if constexpr (requires { result.count; }) {
+    answer["count"] = result.count;
+  }
   if constexpr (requires { result.number; }) {
     answer["number"] = result.number;
   }
@@ -128,13 +137,27 @@ class Driver {
 
   json Run(const json& command) {
     static const std::map<std::string, json (Driver::*)(const json&)> commands = {
-        {"create", &Driver::Create},     {"drop", &Driver::Drop},
-        {"execute", &Driver::Execute},   {"batch", &Driver::Batch},
-        {"transact", &Driver::Transact}, {"transfer", &Driver::Transfer},
-        {"count", &Driver::Count},       {"scan", &Driver::Scan},
-        {"watch", &Driver::StartWatch},  {"events", &Driver::Events},
-        {"lock", &Driver::TakeLock},     {"held", &Driver::Held},
-        {"commit", &Driver::Commit},     {"unlock", &Driver::Unlock}};
+        {"create", &Driver::Create},
+        {"drop", &Driver::Drop},
+        {"execute", &Driver::Execute},
+        {"batch", &Driver::Batch},
+        {"transact", &Driver::Transact},
+        {"transfer", &Driver::Transfer},
+        {"count", &Driver::Count},
+        {"scan", &Driver::Scan},
+        {"watch", &Driver::StartWatch},
+        {"events", &Driver::Events},
+        {"lock", &Driver::TakeLock},
+        {"held", &Driver::Held},
+        {"commit", &Driver::Commit},
+        {"unlock", &Driver::Unlock},
+        {"ping", &Driver::Ping},
+        {"page", &Driver::Page},
+        {"get_many", &Driver::GetMany},
+        {"put_many", &Driver::PutMany},
+        {"delete_many", &Driver::DeleteMany},
+        {"delete_prefix", &Driver::DeletePrefix},
+        {"function", &Driver::Function}};
     name_ = command.at("keyspace");
     const json options = command.value("options", json::object());
     read_ = {
@@ -257,20 +280,87 @@ class Driver {
 
   json Scan(const json& command) {
     const json& fields = command.at("range");
-    const ScanRange range{.prefix = fields.value("prefix", ""),
-                          .begin = fields.value("begin", ""),
-                          .end = fields.value("end", "")};
     json keys = json::array();
     size_t bytes = 0;
     for (const auto& entry :
-         keyspace().ScanAll(range, {.keys_only = fields.value("keys_only", false),
-                                    .reverse = fields.value("reverse", false)})) {
+         keyspace().ScanAll(RangeOf(fields), {.keys_only = fields.value("keys_only", false),
+                                              .reverse = fields.value("reverse", false)})) {
       if (keys.size() < fields.value("limit", SIZE_MAX)) {
         keys.push_back(entry.value().key);
         bytes += entry.value().value.size();
       }
     }
     return {{"keys", keys}, {"bytes", bytes}};
+  }
+
+  json Page(const json& command) {
+    const json& fields = command.at("range");
+    const CursorPage page = keyspace().Page(RangeOf(fields), fields.value("cursor", ""),
+                                            {.timeout = read_.timeout,
+                                             .limit = fields.value("limit", 0U),
+                                             .reverse = fields.value("reverse", false)});
+    json answer = JsonOf(page);
+    answer.update(
+        {{"keys", json::array()}, {"cursor", page.cursor.empty() ? json() : json(page.cursor)}});
+    for (const ScanEntry& entry : page.entries) {
+      answer["keys"].push_back(entry.key);
+    }
+    return answer;
+  }
+
+  json Ping(const json& /*command*/) { return JsonOf(client_->Ping({.timeout = read_.timeout})); }
+
+  json GetMany(const json& command) {
+    const BatchResult result = keyspace().GetMany(command.at("keys"), {.timeout = read_.timeout});
+    json answer = JsonOf(result);
+    answer["values"] = json::array();
+    for (const BatchOperationResult& each : result.operations) {
+      answer["values"].push_back(each.ok() ? json(each.value) : json());
+    }
+    return answer;
+  }
+
+  json PutMany(const json& command) {
+    const std::vector<std::pair<std::string, std::string>> pairs = command.at("pairs");
+    return JsonOf(keyspace().PutMany(pairs, TimeIn(command, "ttl_ms"), {.timeout = read_.timeout}));
+  }
+
+  json DeleteMany(const json& command) {
+    return JsonOf(keyspace().DeleteMany(command.at("keys"), {.timeout = read_.timeout}));
+  }
+
+  json DeletePrefix(const json& command) {
+    return JsonOf(keyspace().DeletePrefix(command.value("prefix", ""), read_.timeout));
+  }
+
+  json CallIn(Transaction& transaction, const BatchOperation& call) const {
+    using Kind = BatchOperation::Kind;
+    if (call.kind == Kind::kIncrement) {
+      return transaction.Increment(name_, call.key, call.delta, call.ttl).value;
+    }
+    if (call.kind == Kind::kTouch) {
+      return transaction.Touch(name_, call.key, call.ttl.value_or(kNeverExpires));
+    }
+    if (call.kind == Kind::kGet) {
+      const GetResult got = transaction.Get(name_, call.key);
+      return got.ok() ? json(got.value) : json();
+    }
+    call.kind == Kind::kPut ? transaction.Put(name_, call.key, call.value, call.ttl)
+                            : transaction.Delete(name_, call.key);
+    return nullptr;
+  }
+
+  json Function(const json& command) {
+    json returned;
+    json answer = JsonOf(client_->Transact([&](Transaction& transaction) {
+      returned = json::array();
+      for (const json& fields : command.at("operations")) {
+        returned.push_back(CallIn(transaction, OperationOf(fields)));
+      }
+      return absl::OkStatus();
+    }));
+    answer["returned"] = returned;
+    return answer;
   }
 
   json StartWatch(const json& command) {

@@ -153,6 +153,11 @@ struct BatchResult : Result {
   std::optional<RequestId> request_id;
 };
 
+struct DeleteManyResult : BatchResult {
+  // How many of the deleted keys existed.
+  uint64_t count = 0;
+};
+
 }  // namespace quorate::client
 
 #endif  // QUORATE_BATCH_H_

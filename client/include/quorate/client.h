@@ -49,6 +49,9 @@ class Client {
   // response from a raft keyspace is compared with those that completed before its request began.
   [[nodiscard]] uint64_t breaches() const;
 
+  // Succeeds once any member of the cluster answers. That does not show that a keyspace can serve.
+  [[nodiscard]] ClusterPingResult Ping(const AdminOptions& options = {});
+
   // Looks up the keyspace. Returns NOT_FOUND if several nodes report that it does not exist, and
   // UNAVAILABLE if no node responds within the timeout.
   [[nodiscard]] absl::StatusOr<Keyspace> OpenKeyspace(const std::string& name,

@@ -1,10 +1,13 @@
 #ifndef QUORATE_KEYSPACE_H_
 #define QUORATE_KEYSPACE_H_
 
+#include <chrono>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "quorate/batch.h"
 #include "quorate/call_future.h"
@@ -24,7 +27,7 @@ class ClientCore;
 // the partition's leader once that is known. Reads are always retried. Writes are retried only
 // after a definite refusal or under the same request id, so each is applied at most once.
 //
-// Each call has three forms. Get blocks, and is refused inside a handler. GetAsync (see Handler)
+// Most calls have three forms. Get blocks, and is refused inside a handler. GetAsync (see Handler)
 // and GetFuture (see CallFuture) return immediately. Keys outside 1..kKeyBytesMax and values above
 // kValueBytesMax fail with kInvalidArgument before anything is sent.
 class Keyspace {
@@ -91,6 +94,33 @@ class Keyspace {
   [[nodiscard]] CallFuture<BatchResult> BatchFuture(const BatchOperations& operations,
                                                     const BatchOptions& options = {}) const;
 
+  // These three are a Batch with one operation for each key, in order. Empty input succeeds.
+  [[nodiscard]] BatchResult GetMany(const std::vector<std::string>& keys,
+                                    const BatchOptions& options = {}) const;
+  [[nodiscard]] DeleteManyResult DeleteMany(const std::vector<std::string>& keys,
+                                            const BatchOptions& options = {}) const;
+  // `pairs` is a map, or another range of keys with values. `ttl` is as WriteOptions::ttl.
+  template <class Pairs = std::vector<std::pair<std::string, std::string>>>
+  [[nodiscard]] BatchResult PutMany(const Pairs& pairs,
+                                    std::optional<std::chrono::milliseconds> ttl = std::nullopt,
+                                    const BatchOptions& options = {}) const {
+    BatchOperations operations;
+    for (const auto& [key, value] : pairs) {
+      operations.Add({.kind = BatchOperation::Kind::kPut,
+                      .key = std::string(key),
+                      .value = std::string(value),
+                      .ttl = ttl});
+    }
+    return operations.all().empty() ? BatchResult() : Batch(operations, options);
+  }
+
+  // Deletes the keys with this prefix, which must not be empty, a page at a time. `timeout` is for
+  // each request. It is not atomic, and keys written meanwhile may stay. A failure is kUnknown once
+  // a key may have been deleted; calling again is safe. It ignores the keyspace's read mode, and in
+  // a quorum keyspace it reads enough owners to overlap write_quorum.
+  [[nodiscard]] DeletePrefixResult DeletePrefix(
+      std::string_view prefix, std::chrono::nanoseconds timeout = kDefaultTimeout) const;
+
   // Reads one page, in key order. Each partition is read linearizably, but several partitions do
   // not form one snapshot. An empty page may still have a next_page_token.
   [[nodiscard]] ScanPage Scan(const ScanRange& range, const ScanOptions& options = {}) const;
@@ -101,6 +131,10 @@ class Keyspace {
   // Fetches pages as the caller iterates. `options`, including timeout and limit, apply per page.
   [[nodiscard]] ScannedEntries ScanAll(const ScanRange& range = {},
                                        const ScanOptions& options = {}) const;
+  // For paged endpoints: reads on, within one timeout, until it has options.limit entries (0 means
+  // 100) or the range ends. An empty cursor starts, and a bad one is kInvalidArgument.
+  [[nodiscard]] CursorPage Page(const ScanRange& range, std::string_view cursor = {},
+                                const ScanOptions& options = {}) const;
 
   // Streams the current state of these keys, then each committed change once, in its partition's
   // order. Any gap is reported. A watch has no timeout and does not count as in flight. It needs a

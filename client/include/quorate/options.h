@@ -28,6 +28,10 @@ inline constexpr std::chrono::milliseconds kTtlMax{3'155'760'000'000};
 
 // In a call's options, exactly this value means ClientOptions::default_timeout.
 inline constexpr std::chrono::nanoseconds kDefaultTimeout = std::chrono::seconds(5);
+// Returns a timeout that never means the default: 5 s become a nanosecond less.
+[[nodiscard]] constexpr std::chrono::nanoseconds ExactTimeout(std::chrono::nanoseconds timeout) {
+  return timeout == kDefaultTimeout ? timeout - std::chrono::nanoseconds(1) : timeout;
+}
 
 // Describes a call that no node has served yet, and that is about to back off and retry.
 struct Retry {
@@ -56,7 +60,7 @@ struct ClientOptions {
   // Forwarded gets are not checked for linearizability violations.
   bool short_lived = false;
   // The timeout of calls that leave theirs at kDefaultTimeout; must be positive. An explicit
-  // timeout of exactly 5 s looks the same as the default, so use 5001 ms to override this one.
+  // timeout of exactly 5 s looks the same as the default, so pass it through ExactTimeout.
   std::chrono::nanoseconds default_timeout = kDefaultTimeout;
   // Called before each backoff, for logs and progress output. It may run on several threads at
   // once, and must not block, or use or destroy the Client.
@@ -153,7 +157,7 @@ struct IncrementOptions {
 
 // The keys to scan. If all fields are empty, that is the whole keyspace.
 struct ScanRange {
-  // Only keys with this prefix. Not together with begin and end.
+  // Only keys with this prefix. With begin or end, the keys that match all of them.
   std::string prefix{};
   // The inclusive start of the range.
   std::string begin{};
@@ -180,6 +184,8 @@ struct ScanOptions {
   std::chrono::milliseconds staleness_bound{0};
   // Scans in descending order. Fails with kNotAvailableYet until all nodes have feature level 15.
   bool reverse = false;
+  // As ReadOptions::quorum.
+  QuorumSize quorum = QuorumSize::kDefault;
 };
 
 struct AdminOptions {

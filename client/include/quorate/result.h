@@ -259,6 +259,24 @@ struct ScanPage : Result {
   Receipt receipt;
 };
 
+// The result of Keyspace::Page. After a failure it has no entries.
+struct CursorPage : Result {
+  std::vector<ScanEntry> entries;
+  // Continues the same range and direction, also in the other libraries. It is safe in a URL, and
+  // reveals the last key read. It is empty on the last page.
+  std::string cursor;
+};
+
+struct DeletePrefixResult : Result {
+  // The keys that are known to be deleted, also after a failure.
+  uint64_t count = 0;
+};
+
+struct ClusterPingResult : Result {
+  // The time until a node answered, including any connecting and failover.
+  std::chrono::nanoseconds round_trip{0};
+};
+
 // These return what `<<` prints: the names and texts above. A result prints as "done", or as its
 // outcome, reason and message. The other headers have overloads for their enums.
 std::string PrintedText(Outcome outcome);

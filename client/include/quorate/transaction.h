@@ -12,6 +12,7 @@
 
 #include <chrono>
 #include <cstddef>
+#include <cstdint>
 #include <map>
 #include <optional>
 #include <string>
@@ -56,7 +57,8 @@ struct TransactionResult : BatchResult {
 };
 
 // What a transaction's function reads and writes through. It is valid during one run, on the thread
-// that called Client::Transact. Each key counts as one step, and so does each check.
+// that called Client::Transact. Each key counts as one step, and so does each check. A key
+// that is only incremented counts as two.
 //
 // Writes are kept here until the function returns. Reads take no locks, so one run may see values
 // that never existed together. The function then runs again, whatever it returned. It must tolerate
@@ -74,6 +76,12 @@ class Transaction {
   void Put(std::string_view keyspace, std::string_view key, std::string_view value,
            std::optional<std::chrono::milliseconds> ttl = std::nullopt);
   void Delete(std::string_view keyspace, std::string_view key);
+  // Like Keyspace::Increment, on the value that Get returns. Only `value` and the members of Result
+  // are set. A failure ends the transaction as a failed read does.
+  IncrementResult Increment(std::string_view keyspace, std::string_view key, int64_t delta = 1,
+                            std::optional<std::chrono::milliseconds> ttl = std::nullopt);
+  // Like Keyspace::Touch. Returns whether Get finds the key; an absent key is no failure.
+  bool Touch(std::string_view keyspace, std::string_view key, std::chrono::milliseconds ttl);
   // Ends the transaction with kConditionFalse unless `condition` holds for the key before its
   // writes. This fences writes in any keyspace with a Lock.
   void Check(std::string_view keyspace, std::string_view key, const Condition& condition);
@@ -84,6 +92,7 @@ class Transaction {
   struct KeyUse {
     std::optional<GetResult> read{};
     std::optional<BatchOperation> write{};
+    std::string sum{};  // what `write` leads to, if that is an increment
   };
 
   explicit Transaction(const TransactionRuns* runs) : runs_(runs) {}

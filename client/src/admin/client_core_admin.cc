@@ -64,6 +64,11 @@ void ClientCore::GetWholeState(const AdminOptions& options, HiddenKinds* hidden,
                    hidden);
 }
 
+void ClientCore::GetKeyspaceState(const std::string& name, const AdminOptions& options,
+                                  Handler<ClusterStateResult> handler) {
+  ReadClusterState(parts_, name, DeadlineAfter(options.timeout), std::move(handler));
+}
+
 void ClientCore::CreateKeyspace(const std::string& name, const Policy& policy,
                                 const AdminOptions& options,
                                 Handler<CreateKeyspaceResult> handler) {

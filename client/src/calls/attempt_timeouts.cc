@@ -18,24 +18,41 @@ constexpr Duration kCheckInterval = std::chrono::milliseconds(500);
 // node that dies is abandoned as quickly as one that was dead from the start.
 constexpr Duration kSilenceMax = 2 * kCheckInterval;
 constexpr Duration kLivenessProbeTimeout = std::chrono::seconds(2);
+// A probe may have to connect first, so it gets this many of the witness's round trips.
+constexpr int kProbeRoundTrips = 3;
+
+bool IsFromNode(const absl::Status& status) {
+  return status.ok() || ReasonOf(status) != kv::v1::REASON_UNSPECIFIED;
+}
 
 }  // namespace
 
 void AttemptTimeouts::Begin(OpenAttempt* attempt, int number) {
+  const bool is_short = attempt->quick_check > Duration::zero();
+  const MonotonicTime check = attempt->sent + (is_short ? attempt->quick_check : kCheckInterval);
   {
     MutexLock lock(&mutex_);
     attempt->number = number;
-    attempt->slow = false;
-    attempt->before = last_;
-    attempt->behind = nullptr;
-    (last_ == nullptr ? first_ : last_->behind) = attempt;
-    last_ = attempt;
-    if (std::exchange(timer_set_, true)) {
+    attempt->slow = is_short;
+    if (is_short) {
+      attempt->doubted_at.reset();
+      ScheduleCheck(attempt, check);
+    } else {
+      attempt->before = last_;
+      attempt->behind = nullptr;
+      (last_ == nullptr ? first_ : last_->behind) = attempt;
+      last_ = attempt;
+    }
+    if (timer_ <= check) {
       return;
     }
+    timer_ = check;
   }
-  executor_->PostAt(attempt->sent + kCheckInterval,
-                    [self = shared_from_this()] { self->CheckAttempts(); });
+  SetTimer(check);
+}
+
+void AttemptTimeouts::SetTimer(MonotonicTime when) {
+  executor_->PostAt(when, [self = shared_from_this(), when] { self->CheckAttempts(when); });
 }
 
 bool AttemptTimeouts::End(OpenAttempt* attempt, int number, bool is_answer, bool late_counts) {
@@ -49,6 +66,7 @@ bool AttemptTimeouts::End(OpenAttempt* attempt, int number, bool is_answer, bool
     const auto node = nodes_.find(attempt->target.address);
     if (node != nodes_.end()) {
       node->second.heard = std::max(node->second.heard, attempt->sent);
+      node->second.answered = clock_->Now();
     }
   }
   Unlink(attempt);
@@ -70,12 +88,14 @@ void AttemptTimeouts::ScheduleCheck(OpenAttempt* attempt, MonotonicTime when) {
   slow_.emplace(attempt->next_check, attempt);
 }
 
-void AttemptTimeouts::CheckAttempts() {
-  std::vector<std::pair<std::shared_ptr<Operation>, bool>> silent;
-  std::vector<std::string> unheard;
+void AttemptTimeouts::CheckAttempts(MonotonicTime timer) {
+  Findings findings;
   std::optional<MonotonicTime> next;
   {
     MutexLock lock(&mutex_);
+    if (timer != timer_) {
+      return;
+    }
     const MonotonicTime now = clock_->Now();
     while (first_ != nullptr && first_->sent + kCheckInterval <= now) {
       OpenAttempt* const attempt = first_;
@@ -89,26 +109,11 @@ void AttemptTimeouts::CheckAttempts() {
       }
     }
     while (!slow_.empty() && slow_.begin()->first.first <= now) {
-      OpenAttempt* const attempt = slow_.begin()->second;
-      Node& node = nodes_[attempt->target.address];
-      const bool lives = node.heard + kSilenceMax > now;
-      const MonotonicTime end =
-          lives ? attempt->deadlines.busy_until : attempt->deadlines.silent_until;
-      // The sending thread may have been stalled all this time.
-      const bool is_over = end <= now;
-      if (is_over && !attempt->operation->IsSending()) {
-        silent.emplace_back(attempt->operation->shared_from_this(), lives);
-        Unlink(attempt);
-        continue;
-      }
-      if (!std::exchange(node.asked, true)) {
-        unheard.push_back(attempt->target.address);
-      }
-      slow_.erase(slow_.begin());
-      ScheduleCheck(attempt, is_over ? now + kCheckInterval : std::min(end, now + kCheckInterval));
+      CheckSlow(slow_.extract(slow_.begin()).mapped(), now, &findings);
     }
     if (slow_.empty()) {
       nodes_.clear();
+      witnesses_.clear();
     }
     if (first_ != nullptr) {
       next = first_->sent + kCheckInterval;
@@ -116,19 +121,114 @@ void AttemptTimeouts::CheckAttempts() {
     if (!slow_.empty()) {
       next = std::min(next.value_or(MonotonicTime::max()), slow_.begin()->first.first);
     }
-    timer_set_ = next.has_value();
+    timer_ = next.value_or(MonotonicTime::max());
   }
   if (next) {
-    executor_->PostAt(*next, [self = shared_from_this()] { self->CheckAttempts(); });
+    SetTimer(*next);
   }
-  for (const std::string& address : unheard) {
+  for (const std::string& address : findings.unheard) {
     ProbeLiveness(address);
+  }
+  for (const WitnessName& name : findings.witnesses) {
+    AskWitness(name);
   }
   // What they send next to one node leaves in one message.
   const Burst burst;
-  for (const auto& [operation, lives] : silent) {
+  for (const auto& [operation, lives] : findings.silent) {
     operation->OnSilence(lives);
   }
+  // A node that only paused must not stay suspect: calls for what it leads would fail meanwhile.
+  for (const std::string& address : findings.left_early) {
+    transport_->Call(
+        address, kv::v1::GetNodeStatusRequest(), clock_->Now() + kLivenessProbeTimeout,
+        [router = router_, address](const absl::StatusOr<kv::v1::GetNodeStatusResponse>& answer) {
+          if (IsFromNode(answer.status())) {
+            router->NoteAnswer(address);
+          }
+        });
+  }
+}
+
+void AttemptTimeouts::CheckSlow(OpenAttempt* attempt, MonotonicTime now, Findings* findings) {
+  Node& node = nodes_[attempt->target.address];
+  const bool is_short = attempt->quick_check > Duration::zero();
+  if (is_short && node.answered > attempt->sent) {
+    attempt->quick_check = Duration::zero();
+    ScheduleCheck(attempt, attempt->sent + kCheckInterval);
+    return;
+  }
+  const bool leaves = is_short && WitnessSaysLeave(attempt, now, findings);
+  const bool lives = !leaves && node.heard + kSilenceMax > now;
+  const MonotonicTime end = lives ? attempt->deadlines.busy_until : attempt->deadlines.silent_until;
+  // The sending thread may have been stalled all this time.
+  const bool is_over = leaves || end <= now;
+  if (is_over && !attempt->operation->IsSending()) {
+    findings->silent.emplace_back(attempt->operation->shared_from_this(), lives);
+    if (leaves) {
+      findings->left_early.insert(attempt->target.address);
+    }
+    Unlink(attempt);
+    return;
+  }
+  if (!std::exchange(node.asked, true)) {
+    findings->unheard.push_back(attempt->target.address);
+  }
+  const MonotonicTime next = now + (is_short ? attempt->quick_check : kCheckInterval);
+  ScheduleCheck(attempt, is_over ? next : std::min(end, next));
+}
+
+bool AttemptTimeouts::WitnessSaysLeave(OpenAttempt* attempt, MonotonicTime now,
+                                       Findings* findings) {
+  const Operation& operation = *attempt->operation;
+  const MonotonicTime doubted_at = attempt->doubted_at.value_or(now);
+  attempt->doubted_at = doubted_at;
+  const std::optional<Target> other = operation.Pick({attempt->target.address}, now);
+  if (!other) {
+    return false;
+  }
+  const WitnessName name(other->address, operation.keyspace());
+  Witness& witness = witnesses_[name];
+  const auto leader = witness.leaders.find(operation.route().group);
+  const bool another_leads =
+      leader != witness.leaders.end() && leader->second != attempt->target.node_id;
+  if (witness.heard >= attempt->sent && now - doubted_at > kProbeRoundTrips * witness.took &&
+      (another_leads || !operation.route().leader_only)) {
+    return true;
+  }
+  if (!witness.is_open && witness.asked + attempt->quick_check <= now) {
+    witness.is_open = true;
+    witness.asked = now;
+    findings->witnesses.push_back(name);
+  }
+  return false;
+}
+
+void AttemptTimeouts::AskWitness(const WitnessName& name) {
+  kv::v1::GetClusterStateRequest request;
+  request.set_named_only(true);
+  request.set_known_epoch(router_->epoch());  // only the leaders matter
+  if (!name.second.empty()) {
+    request.add_keyspaces(name.second);
+  }
+  const MonotonicTime asked = clock_->Now();
+  transport_->Call(name.first, request, asked + kLivenessProbeTimeout,
+                   [self = shared_from_this(), name,
+                    asked](const absl::StatusOr<kv::v1::GetClusterStateResponse>& answer) {
+                     const MonotonicTime now = self->clock_->Now();
+                     Witness witness{.asked = asked, .leaders = {}};
+                     if (answer.ok()) {
+                       witness.heard = asked;
+                       witness.took = now - asked;
+                       for (const auto& hint : answer->leaders()) {
+                         witness.leaders[hint.group_id()] = hint.node_id();
+                       }
+                     } else if (!IsFromNode(answer.status())) {
+                       self->router_->NoteNoAnswer(name.first, asked,
+                                                   now);  // so another becomes the witness
+                     }
+                     MutexLock lock(&self->mutex_);
+                     self->witnesses_[name] = std::move(witness);
+                   });
 }
 
 void AttemptTimeouts::ProbeLiveness(const std::string& address) {
@@ -142,8 +242,9 @@ void AttemptTimeouts::ProbeLiveness(const std::string& address) {
                        return;
                      }
                      node->second.asked = false;
-                     if (answer.ok() || ReasonOf(answer.status()) != kv::v1::REASON_UNSPECIFIED) {
+                     if (IsFromNode(answer.status())) {
                        node->second.heard = std::max(node->second.heard, asked);
+                       node->second.answered = self->clock_->Now();
                      }
                    });
 }

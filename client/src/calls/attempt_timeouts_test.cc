@@ -301,5 +301,83 @@ TEST_F(PatienceTest, NobodyIsAskedForMoreWhileAllAnswerSoon) {
   EXPECT_EQ(status_asked_, 0);
 }
 
+// Nodes answer everything after `latency_`, and none while they are frozen.
+class ShortTimeoutTest : public PatienceTest {
+ protected:
+  ShortTimeoutTest() {
+    transport_.state = [this](const std::string& address, const auto&) {
+      auto state = State();
+      state.add_leaders()->set_group_id(11);
+      state.mutable_leaders(0)->set_node_id(leader_);
+      return Behaviour<kv::v1::GetClusterStateResponse>{.answer = state, .after = Delay(address)};
+    };
+    transport_.status = [this](const std::string& address, const auto&) {
+      return Behaviour<kv::v1::GetNodeStatusResponse>{.after = Delay(address)};
+    };
+    get_ = [this](const std::string& address, const kv::v1::GetRequest& request) {
+      Answer answer{.after = Delay(address)};
+      if (replication_ == kv::v1::REPLICATION_RAFT && address != "n" + std::to_string(leader_) &&
+          request.header().read_mode() != kv::v1::READ_MODE_ANY) {
+        answer.answer = NotLeader(leader_);
+      }
+      return answer;
+    };
+  }
+  Duration Delay(const std::string& address) {
+    return std::max(latency_, frozen_until_[address] - time_.Now());
+  }
+
+  uint64_t leader_ = 1;
+  Duration latency_ = milliseconds(1);
+  std::map<std::string, MonotonicTime> frozen_until_;
+};
+
+TEST_F(ShortTimeoutTest, AFirstCallGetsPastAnyFrozenNode) {
+  replication_ = kv::v1::REPLICATION_QUORUM;
+  for (const int timeout_ms : {50, 200, 1000}) {
+    for (const char* frozen : {"n1", "n2", "n3"}) {
+      frozen_until_ = {{frozen, time_.Now() + seconds(60)}};
+      Connect();
+      EXPECT_TRUE(Get(milliseconds(timeout_ms)).ok()) << frozen << " " << timeout_ms;
+    }
+  }
+}
+
+TEST_F(ShortTimeoutTest, AFrozenLeaderIsLeftForItsSuccessor) {
+  ASSERT_TRUE(Get().ok());
+  frozen_until_["n1"] = time_.Now() + seconds(60);
+  leader_ = 3;
+  EXPECT_TRUE(Get(milliseconds(50)).ok());
+  EXPECT_TRUE(Get(milliseconds(50)).ok());
+  EXPECT_EQ(asked_, (std::vector<std::string>{"n1", "n1", "n2", "n3", "n3"}));
+}
+
+TEST_F(ShortTimeoutTest, ALeaderThatPausesIsWaitedFor) {
+  frozen_until_["n1"] = time_.Now() + milliseconds(170);
+  EXPECT_TRUE(Get(milliseconds(200)).ok());
+  EXPECT_EQ(asked_.size(), 1U);
+}
+
+TEST_F(ShortTimeoutTest, ASlowClusterIsAskedOnce) {
+  replication_ = kv::v1::REPLICATION_QUORUM;
+  latency_ = milliseconds(95);
+  EXPECT_TRUE(Get(milliseconds(200)).ok()) << "with the state";
+  latency_ = milliseconds(1);
+  get_ = [](const std::string&, const auto&) { return Answer{.after = milliseconds(170)}; };
+  EXPECT_TRUE(Get(milliseconds(200)).ok());
+  EXPECT_EQ(asked_.size(), 2U);
+}
+
+TEST_F(ShortTimeoutTest, ANodeThatWasLeftIsUsedOnceItAnswers) {
+  ASSERT_TRUE(Get().ok());
+  frozen_until_["n1"] = time_.Now() + milliseconds(50);
+  bool done = false;
+  core_->Get("orders", "k", {.timeout = milliseconds(200), .read = ReadMode::kAny},
+             [&](const GetResult& got) { done = got.ok(); });
+  ASSERT_TRUE(time_.RunUntil([&] { return done; }));
+  EXPECT_EQ(asked_.back(), "n2");
+  EXPECT_TRUE(Get(milliseconds(200)).ok());
+}
+
 }  // namespace
 }  // namespace quorate::client

@@ -134,14 +134,18 @@ void Operation::Step() {
   }
   // A node that reported too few owners has already counted the possible stand-ins.
   route_.sloppy = route_.sloppy && too_few_owners_.ok();
-  const auto target = spec_.scope == Scope::kAnyNode
-                          ? parts_->router->PickAny(tried_, now, turn_)
-                          : parts_->router->Pick(route_, tried_, now, !spec_.repeatable);
+  const auto target = Pick(tried_, now);
   if (!target) {
     NextRound();
     return;
   }
   SendTo(*target, now);
+}
+
+std::optional<Target> Operation::Pick(const Tried& tried, MonotonicTime now) const {
+  return spec_.scope == Scope::kAnyNode
+             ? parts_->router->PickAny(tried, now, turn_)
+             : parts_->router->Pick(route_, tried, now, !spec_.repeatable);
 }
 
 bool Operation::SendUnrouted(MonotonicTime now) {
@@ -172,6 +176,8 @@ void Operation::SendTo(const Target& target, MonotonicTime now) {
                  .bulk = spec_.bulk},
                 now)
           : AttemptDeadlines();
+  open_.quick_check =
+      spec_.repeatable ? QuickCheckFor(spec_.deadline - began_.value_or(now)) : Duration::zero();
   AttemptHeader attempt;
   attempt.placement_epoch = route_.placement_epoch;
   attempt.policy_epoch = route_.policy_epoch;
@@ -179,8 +185,8 @@ void Operation::SendTo(const Target& target, MonotonicTime now) {
   // AttemptTimeouts may abandon the attempt much earlier.
   const MonotonicTime deadline = std::min(spec_.deadline, open_.deadlines.over_at);
   const Duration left = deadline - now;
-  const Duration server_time =
-      std::min(left > 2 * kAnswerMargin ? left - kAnswerMargin : left, kServerTimeMax);
+  const Duration server_time = std::min(
+      left > 2 * kAnswerMargin ? left - std::min(kAnswerMargin, left / 5) : left, kServerTimeMax);
   const auto milliseconds =
       std::chrono::duration_cast<std::chrono::milliseconds>(server_time).count();
   attempt.timeout_ms = static_cast<uint32_t>(std::max<int64_t>(milliseconds, 1));

@@ -198,6 +198,10 @@ class Operation : public std::enable_shared_from_this<Operation> {
   void OnSilence(bool node_lives);
   // Returns whether some thread may be reading the request.
   [[nodiscard]] bool IsSending() const { return sending_.load(std::memory_order_acquire) > 0; }
+  // AttemptTimeouts may use these three while an attempt is open, since nothing changes then.
+  [[nodiscard]] std::optional<Target> Pick(const Tried& tried, MonotonicTime now) const;
+  [[nodiscard]] const Route& route() const { return route_; }
+  [[nodiscard]] const std::string& keyspace() const { return spec_.keyspace; }
 
  protected:
   // Sends one attempt and arranges for OnAttemptEnd with the same target, once its answer is

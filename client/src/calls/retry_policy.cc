@@ -14,6 +14,8 @@ namespace {
 constexpr Duration kBackoffFirst = std::chrono::milliseconds(20);
 constexpr int kBackoffDoublings = 3;
 constexpr Duration kFirstAttemptTimeout = std::chrono::seconds(1);
+constexpr int kQuickChecksPerCall = 10;
+constexpr Duration kQuickCheckMin = std::chrono::milliseconds(2);
 constexpr int kTimeoutDoublingsMax = 4;
 constexpr int kOnlyNodeTimeoutFactor = 3;
 // The rate of a link over which a live node can be heard in time.
@@ -158,6 +160,12 @@ Duration Backoff(int round, Random& random) {
 
 Duration PauseAsAdvised(Duration advice, int round, Random& random) {
   return std::max(UniformDuration(random, advice, advice + advice / 2), Backoff(round, random));
+}
+
+Duration QuickCheckFor(Duration timeout) {
+  return timeout <= kFirstAttemptTimeout * 3 / 2
+             ? std::max(timeout / kQuickChecksPerCall, kQuickCheckMin)
+             : Duration::zero();
 }
 
 AttemptDeadlines DeadlinesFor(const AttemptNeeds& needs, MonotonicTime now) {

@@ -90,6 +90,10 @@ struct AttemptNeeds {
 // twice a live node's time, or a stuck node would accumulate them.
 AttemptDeadlines DeadlinesFor(const AttemptNeeds& needs, MonotonicTime now);
 
+// A call with a short timeout cannot give a silent node a second. Returns how long it waits before
+// it consults another node, or zero if `timeout` is not short.
+[[nodiscard]] Duration QuickCheckFor(Duration timeout);
+
 // Whether the error suggests that the connection to `address` leads to another node than the one
 // that has this address in the cluster state. `node_id` is that node, where the request was routed
 // to it.

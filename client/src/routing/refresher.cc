@@ -23,6 +23,7 @@ constexpr int kOthersFactor = 4;
 // The state of one refresh: the nodes tried, and their errors.
 struct Refresher::Progress {
   uint64_t turn = 0;
+  bool is_hedge = false;  // it leaves the verdict on failures to the first request
   KeyspaceNames keyspaces;
   Tried asked;
   MonotonicTime asked_at;  // the last of them
@@ -50,11 +51,40 @@ void Refresher::Refresh(const std::string& keyspace, MonotonicTime deadline, Wai
     waiting_.push_back({.keyspace = IsKeyspaceName(keyspace) ? keyspace : std::string(),
                         .deadline = deadline,
                         .waiter = std::move(waiter)});
-    if (running_) {
+    if (std::exchange(running_, true)) {
+      progress = nullptr;
+    } else {
+      progress->turn = turn_++;
+    }
+  }
+  progress == nullptr ? PlanHedge(deadline) : AskNext(std::move(progress));
+}
+
+void Refresher::PlanHedge(MonotonicTime deadline) {
+  const MonotonicTime now = clock_->Now();
+  const Duration wait = QuickCheckFor(deadline - now);
+  uint64_t turn = 0;
+  {
+    MutexLock lock(&mutex_);
+    if (wait == Duration::zero() || !running_ || std::exchange(hedge_planned_, true)) {
       return;
     }
-    running_ = true;
-    progress->turn = turn_++;
+    turn = turn_ - 1;
+  }
+  executor_->PostAt(now + wait, [self = shared_from_this(), turn] { self->Hedge(turn); });
+}
+
+void Refresher::Hedge(uint64_t turn) {
+  auto progress = std::make_shared<Progress>();
+  progress->turn = turn;
+  progress->is_hedge = true;
+  {
+    MutexLock lock(&mutex_);
+    if (!IsRunning(turn)) {
+      return;
+    }
+    hedge_planned_ = false;
+    progress->asked = asked_;
   }
   AskNext(std::move(progress));
 }
@@ -77,6 +107,12 @@ void Refresher::AskNext(std::shared_ptr<Progress> progress) {
   bool closed = false;
   {
     MutexLock lock(&mutex_);
+    if (!IsRunning(progress->turn) || (progress->is_hedge && !target)) {
+      return;
+    }
+    if (target) {
+      asked_.push_back(target->address);
+    }
     closed = closed_;
     progress->keyspaces.clear();
     for (const Waiting& each : waiting_) {
@@ -95,6 +131,7 @@ void Refresher::AskNext(std::shared_ptr<Progress> progress) {
   request.set_known_epoch(router_->KnownEpoch(progress->keyspaces));
   request.set_named_only(true);
   request.mutable_keyspaces()->Assign(progress->keyspaces.begin(), progress->keyspaces.end());
+  PlanHedge(DeadlineAfter(clock_->Now()));
   transport_->Call(target->address, request, clock_->Now() + kAskTimeout,
                    [self = shared_from_this(), progress,
                     target = *target](absl::StatusOr<kv::v1::GetClusterStateResponse> answer) {
@@ -205,6 +242,11 @@ void Refresher::Complete(const Progress& progress, const absl::Status& status) {
   std::shared_ptr<Progress> next;
   {
     MutexLock lock(&mutex_);
+    if (!IsRunning(progress.turn)) {
+      return;
+    }
+    asked_.clear();
+    hedge_planned_ = false;
     std::vector<Waiting> left;
     for (Waiting& each : waiting_) {
       const bool was_asked_for =

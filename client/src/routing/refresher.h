@@ -21,6 +21,7 @@ namespace quorate::client {
 // that callers wait for, since a client uses few of a large cluster's. One request runs at a time:
 // a new caller shares it if it covers the caller's keyspace, or else waits for the next. Each
 // request starts at a different node, so that retries get past a lagging one.
+// While a caller has little time left, further nodes are asked without giving up the first.
 //
 // The first state binds the client to its cluster, once all endpoints agree (cluster_id_check.h).
 //
@@ -30,10 +31,11 @@ class Refresher : public std::enable_shared_from_this<Refresher> {
   using Waiter = absl::AnyInvocable<void(absl::Status)>;
 
   // The pointers must outlive the transport's last response.
-  Refresher(Transport* transport, const Clock* clock, std::shared_ptr<Router> router,
-            std::shared_ptr<RequestIds> ids, uint64_t first_turn)
+  Refresher(Transport* transport, const Clock* clock, Executor* executor,
+            std::shared_ptr<Router> router, std::shared_ptr<RequestIds> ids, uint64_t first_turn)
       : transport_(transport),
         clock_(clock),
+        executor_(executor),
         router_(std::move(router)),
         ids_(std::move(ids)),
         turn_(first_turn) {}
@@ -68,6 +70,13 @@ class Refresher : public std::enable_shared_from_this<Refresher> {
   };
 
   void AskNext(std::shared_ptr<Progress> progress);
+  // If `deadline` is near, plans a hedge: a request beside those under way.
+  void PlanHedge(MonotonicTime deadline) ABSL_LOCKS_EXCLUDED(mutex_);
+  void Hedge(uint64_t turn) ABSL_LOCKS_EXCLUDED(mutex_);
+  // Returns false once the refresh of this turn is complete.
+  [[nodiscard]] bool IsRunning(uint64_t turn) const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
+    return running_ && turn + 1 == turn_;
+  }
   void OnAnswer(std::shared_ptr<Progress> progress, const Target& target,
                 absl::StatusOr<kv::v1::GetClusterStateResponse> answer);
   void OnFailure(std::shared_ptr<Progress> progress, const Target& target,
@@ -81,6 +90,7 @@ class Refresher : public std::enable_shared_from_this<Refresher> {
 
   Transport* const transport_;
   const Clock* const clock_;
+  Executor* const executor_;
   const std::shared_ptr<Router> router_;
   const std::shared_ptr<RequestIds> ids_;
 
@@ -88,6 +98,9 @@ class Refresher : public std::enable_shared_from_this<Refresher> {
   bool running_ ABSL_GUARDED_BY(mutex_) = false;
   bool closed_ ABSL_GUARDED_BY(mutex_) = false;
   uint64_t turn_ ABSL_GUARDED_BY(mutex_);
+  // These two are of the running refresh.
+  Tried asked_ ABSL_GUARDED_BY(mutex_);
+  bool hedge_planned_ ABSL_GUARDED_BY(mutex_) = false;
   std::vector<Waiting> waiting_ ABSL_GUARDED_BY(mutex_);
 };
 

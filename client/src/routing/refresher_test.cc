@@ -439,7 +439,7 @@ TEST_F(RefresherTest, EndpointsMayBeOtherNamesOfTheNodesOrDown) {
 }
 
 // Method: whichever endpoint is asked first, one is down. Oracle: who has little time is served
-// where the other one was asked first, and who has found it silent does not wait for it again.
+// either way, and who has found it silent does not wait for it again.
 TEST_F(RefresherTest, AnEndpointThatIsDownTakesNobodysTime) {
   silent_ = {"down"};
   std::set<std::string> first;
@@ -448,7 +448,7 @@ TEST_F(RefresherTest, AnEndpointThatIsDownTakesNobodysTime) {
     transport_.states.clear();
     const GetResult result = Get({"a"}, {.timeout = milliseconds(200)})[0];
     first.insert(transport_.states.at(0));
-    EXPECT_EQ(result.ok(), transport_.states.at(0) == "alias") << result.status;
+    EXPECT_TRUE(result.ok()) << result.status;
 
     Begin({"alias", "down"}, seed);
     transport_.states.clear();
@@ -459,7 +459,7 @@ TEST_F(RefresherTest, AnEndpointThatIsDownTakesNobodysTime) {
     Begin({"alias", "down"}, seed);
     transport_.states.clear();
     const ClusterStateResult state = State({.timeout = milliseconds(100)});
-    EXPECT_EQ(state.ok(), transport_.states.at(0) == "alias") << state.status;
+    EXPECT_TRUE(state.ok()) << state.status;
     EXPECT_LE(took_, milliseconds(100));
   }
   EXPECT_EQ(first.size(), 2u) << "else the seeds show one case only";

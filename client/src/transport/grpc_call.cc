@@ -85,7 +85,7 @@ bool GrpcCall::Begin(grpc::CompletionQueue* queue, MonotonicTime now, absl::Stat
     return false;
   }
   if (connect_until_ == MonotonicTime()) {
-    connect_until_ = std::min(deadline_, now + kConnectTimeMax);
+    connect_until_ = now + std::min((deadline_ - now) / (shares_time_ ? 2 : 1), kConnectTimeMax);
   }
   const Duration left = deadline_ - now;
   if (now >= connect_until_) {

@@ -75,6 +75,8 @@ class GrpcCall : public GrpcEvent {
 
   void Happened(bool ok) final { owner_->Advance(this, ok); }
   void set_owner(GrpcCalls* owner) { owner_ = owner; }
+  // Before Begin: leaves half of the time for another node if this one does not connect.
+  void ShareTime() { shares_time_ = true; }
 
   // Sends the request, or waits for the channel to connect. Returns true if an event is pending.
   // Otherwise nothing was sent, and *failure says why.
@@ -116,6 +118,7 @@ class GrpcCall : public GrpcEvent {
   GrpcCalls* owner_ = nullptr;
   std::atomic<bool> cancelled_{false};
   bool started_ = false;
+  bool shares_time_ = false;
   TokenFile::Header token_;
   grpc::ClientContext context_;
 };

@@ -2,6 +2,7 @@
 
 #include <grpcpp/grpcpp.h>
 
+#include <algorithm>
 #include <chrono>
 #include <map>
 #include <string>
@@ -74,6 +75,19 @@ size_t ValueBytesIn(const Request& request) {
   return bytes;
 }
 
+// All other writes of keys have a request id.
+template <class Request>
+bool IsQuorumWrite(const Request& request) {
+  if constexpr (std::is_same_v<Request, kv::v1::BatchRequest>) {
+    return !request.header().has_request_id() &&
+           !std::ranges::all_of(request.operations(), &kv::v1::BatchOperation::has_get);
+  } else if constexpr (requires { request.context(); }) {
+    return !request.header().has_request_id();
+  } else {
+    return false;
+  }
+}
+
 class Impl final : public GrpcTransport {
  public:
   Impl(const Clock* clock, Executor* poller, const TlsPaths& tls, const std::string& token_file)
@@ -119,8 +133,12 @@ class Impl final : public GrpcTransport {
         return;
       }
     }
-    calls_.Run(std::make_unique<GrpcUnaryCall<Request, Response>>(std::move(node), deadline,
-                                                                  request, std::move(done)));
+    auto call = std::make_unique<GrpcUnaryCall<Request, Response>>(std::move(node), deadline,
+                                                                   request, std::move(done));
+    if (IsQuorumWrite(request)) {  // it can go elsewhere only while it is known to be unsent
+      call->ShareTime();
+    }
+    calls_.Run(std::move(call));
   }
 
   void Send(const std::string& address, kv::v1::ScanRequest request, MonotonicTime deadline,

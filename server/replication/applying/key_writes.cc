@@ -1,9 +1,7 @@
 #include "server/replication/applying/key_writes.h"
 
-#include <charconv>
-#include <limits>
-
 #include "common/check.h"
+#include "common/stored_number.h"
 #include "fmt/format.h"
 #include "server/replication/applying/expiry_index.h"
 #include "server/replication/expiry_time.h"
@@ -17,24 +15,12 @@ using internal::v1::IncrementCommand;
 using internal::v1::PutCommand;
 using internal::v1::TouchCommand;
 
-// Absent counts as 0. Only the text that an increment itself would write is a number: "7", not
-// "07", "+7" or " 7". So a number has one text, whoever wrote it.
+// Absent counts as 0.
 std::optional<int64_t> NumberIn(const KeyWrites::Current& current) {
   if (!current.value) {
     return current.version ? std::nullopt : std::optional<int64_t>(0);
   }
-  const std::string& text = *current.value;
-  int64_t number = 0;
-  const auto parsed = std::from_chars(text.data(), text.data() + text.size(), number);
-  if (parsed.ec != std::errc() || fmt::format("{}", number) != text) {
-    return std::nullopt;
-  }
-  return number;
-}
-
-bool SumFits(int64_t a, int64_t b) {
-  using Limits = std::numeric_limits<int64_t>;
-  return b > 0 ? a <= Limits::max() - b : a >= Limits::min() - b;
+  return ParseStoredNumber(*current.value);
 }
 
 // An unset condition always holds.
