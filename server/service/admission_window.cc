@@ -2,9 +2,11 @@
 
 #include <algorithm>
 #include <chrono>
+#include <numeric>
 #include <utility>
 
 #include "common/burst.h"
+#include "common/routing_key.h"
 #include "fmt/format.h"
 #include "proto/error_detail.h"
 #include "server/service/admission.h"
@@ -102,6 +104,17 @@ bool AdmissionWindow::Fits(const Account& account, size_t cost, MonotonicTime no
          std::max(admitted_lately_, kRecentBytesMin) / (accounts_.size() + 1);
 }
 
+bool AdmissionWindow::IsBesideHotKey(const Account& account, const Request& request) {
+  if (!request.routing_hash || request.kind == Kind::kBulk) {
+    return false;
+  }
+  const auto& asked = account.asked_lately;
+  const size_t hottest = std::ranges::max(asked);
+  const size_t others = std::reduce(asked.begin(), asked.end()) - hottest;
+  return asked[PartitionOfHash(*request.routing_hash, kHashRanges)] < hottest &&
+         2 * others <= std::min(hottest, account.admitted_lately);
+}
+
 AdmissionWindow::Slot AdmissionWindow::Take(const std::shared_ptr<Account>& account, size_t cost,
                                             MonotonicTime now) {
   const uint64_t lapses_in =
@@ -144,13 +157,17 @@ std::optional<absl::StatusOr<AdmissionWindow::Slot>> AdmissionWindow::TryEnter(
   const MutexLock lock(&mutex_);
   Adjust(now);
   const std::shared_ptr<Account>& account = AccountOf(request);
-  if (account->waiting.empty()) {
-    if (request.kind != Kind::kBulk && Fits(*account, request.cost, now)) {
-      return Take(account, request.cost, now);
-    }
-  } else if (now < ShareOf(*account).pressed_until && !request.continues &&
-             !Fits(*account, request.cost, now) &&
-             now - account->waiting.front().since > WaitMaxOf(request.kind) / 2) {
+  if (request.routing_hash) {
+    account->asked_lately[PartitionOfHash(*request.routing_hash, kHashRanges)] += request.cost;
+  }
+  const bool is_first = account->waiting.empty();
+  if ((is_first && request.kind != Kind::kBulk && Fits(*account, request.cost, now)) ||
+      IsBesideHotKey(*account, request)) {
+    return Take(account, request.cost, now);
+  }
+  if (!is_first && now < ShareOf(*account).pressed_until && !request.continues &&
+      !Fits(*account, request.cost, now) &&
+      now - account->waiting.front().since > WaitMaxOf(request.kind) / 2) {
     return Refuse(account.get(), request.cost, request.deadline - now);
   }
   return std::nullopt;
@@ -274,6 +291,7 @@ void AdmissionWindow::NextGeneration() {
         account->inflight -= std::exchange(account->by_generation[generation % kGenerationsMax], 0);
         account->admitted_lately /= 2;
         account->refused_lately /= 2;
+        std::ranges::for_each(account->asked_lately, [](size_t& cost) { cost /= 2; });
         is_unused = is_unused && account->inflight == 0 && account->waiting.empty() &&
                     account->admitted_lately + account->refused_lately < kShareBytesMin;
       }

@@ -26,8 +26,8 @@ namespace quorate {
 // the node is overloaded and grows otherwise. So only those that use most are held back. Their
 // requests wait here briefly, and are then refused with QUEUE_FULL. Admission bounds their memory.
 //
-// A keyspace that has lately asked for less than its part of the node's work is always admitted. A
-// node that is not overloaded refuses nothing.
+// A keyspace that has lately asked for less than its part of the node's work is always admitted. So
+// are a few requests beside a hot key. A node that is not overloaded refuses nothing.
 //
 // The node owns it, and stops its loops before destroying it. Thread-safe.
 class AdmissionWindow {
@@ -48,6 +48,7 @@ class AdmissionWindow {
     // It continues a scan or a restore, so it waits but is never refused.
     bool continues = false;
     MonotonicTime deadline = MonotonicTime::max();
+    std::optional<uint64_t> routing_hash{};  // of a single operation
   };
   // An admitted request's part of the window. If it is never returned, it lapses within seconds.
   struct Slot {
@@ -79,6 +80,7 @@ class AdmissionWindow {
 
  private:
   static constexpr size_t kGenerationsMax = 12;
+  static constexpr uint32_t kHashRanges = 64;
 
   struct Waiting {
     size_t cost = 0;
@@ -98,7 +100,8 @@ class AdmissionWindow {
     // The cost of recent requests, which is halved with each generation.
     size_t admitted_lately = 0;
     size_t refused_lately = 0;
-    Counter* delayed = nullptr;  // these two are null until they are needed
+    std::array<size_t, kHashRanges> asked_lately{};  // by routing hash
+    Counter* delayed = nullptr;                      // these two are null until they are needed
     Counter* refused = nullptr;
   };
   struct Share {
@@ -120,6 +123,7 @@ class AdmissionWindow {
   }
   [[nodiscard]] bool Fits(const Account& account, size_t cost, MonotonicTime now)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  [[nodiscard]] static bool IsBesideHotKey(const Account& account, const Request& request);
   Slot Take(const std::shared_ptr<Account>& account, size_t cost, MonotonicTime now)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   absl::Status Refuse(Account* account, size_t cost, Duration time_left)

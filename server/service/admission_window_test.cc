@@ -82,6 +82,17 @@ TEST_F(AdmissionWindowTest, ALightKeyspaceAndLocksPassAFlood) {
   }
 }
 
+TEST_F(AdmissionWindowTest, AFewRequestsPassAHotKeyOfTheirKeyspace) {
+  flood_.request.routing_hash = 0;
+  Flood(40, kStep);
+  EXPECT_LT(flood_.inflight.size(), 10);
+  Sender other{.request = {.keyspace = "flood", .cost = kCost, .routing_hash = UINT64_MAX}};
+  Send(&other, 5);
+  EXPECT_EQ(other.inflight.size(), 5);
+  Send(&other, 1000);
+  EXPECT_LT(other.inflight.size(), 200);
+}
+
 TEST_F(AdmissionWindowTest, BulkWorkYieldsBeforeSmallRequestsDo) {
   Sender bulk{.request = {.keyspace = "import", .kind = Kind::kBulk, .cost = 1 << 20}};
   size_t done = 0;

@@ -3,6 +3,7 @@
 #include <memory>
 #include <utility>
 
+#include "common/routing_key.h"
 #include "server/service/admission.h"
 #include "server/service/key_operation.h"
 #include "server/service/validate.h"
@@ -43,6 +44,9 @@ AdmissionWindow::Request DescribeWork(const CallContext& call, const Request& re
     if (!request.operations().empty()) {
       work.keyspace = KeyspaceOf(request, request.operations(0));
     }
+  }
+  if constexpr (requires { request.key(); }) {
+    work.routing_hash = RoutingHash(RoutingKey(request.key(), RoutingRule::kTag));
   }
   work.keyspace = work.keyspace.substr(0, kAccountNameBytesMax);
   work.kind = work.cost >= kBulkCostMin ? AdmissionWindow::Kind::kBulk : work.kind;
