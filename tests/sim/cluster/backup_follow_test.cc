@@ -75,6 +75,9 @@ TEST_F(BackupTest, FollowingGoesOnWithoutAKeyspaceAndTakesItUpAgain) {
 TEST_F(BackupTest, FollowingRestartsAfterOneOfItsKeyspacesWasDropped) {
   ASSERT_TRUE(Writer({"a", "three"}, /*follows=*/true).Save().ok());
   Drop("a");
+  for (int others = 0; others < 9; ++others) {
+    ASSERT_TRUE(Save({"b"}).ok());
+  }
   EXPECT_TRUE(Writer({"a", "three"}, /*follows=*/true).Save().ok());
   EXPECT_TRUE(absl::IsNotFound(Save({"a", "three"})));
   EXPECT_TRUE(absl::IsNotFound(Writer({"typo", "three"}, /*follows=*/true).Save().status()));

@@ -140,7 +140,6 @@ absl::StatusOr<bool> BackupWriter::TryResume(const std::string& backup,
         fmt::format("{} is of another cluster, and a restore of it may need --cluster {}",
                     store_->Locate(backup), ShortClusterId(state->cluster_id())));
   }
-  names_existed_ |= options_.follow_for && HaveSameSource(*state, source_);
   if (!HaveSameSource(*state, source_) ||
       !std::ranges::equal(state->recipients(), source_.recipients()) ||
       TimeOfText(state->time()) > link_->WallNow() + kClockTolerance) {
@@ -244,6 +243,14 @@ absl::StatusOr<BackupWriter::Saved> BackupWriter::SaveNext(ClusterReader::Tolera
 
 absl::Status BackupWriter::CheckNames() {
   absl::Status found = reader_->CheckAllFound();
+  if (!found.ok() && !names_existed_ && options_.follow_for) {
+    const auto backups = SummarizeBackups(*store_);
+    if (!backups.ok()) {
+      return backups.status();
+    }
+    names_existed_ = std::ranges::any_of(
+        *backups, [this](const Summary& each) { return HaveSameSource(each.manifest, source_); });
+  }
   if (!names_existed_) {
     return found;
   }
