@@ -24,8 +24,8 @@ export interface RequestId {
 
 export interface KeyspaceInfo {
   isQuorum: boolean;
-  /** Its read quorum and its write quorum have a replica in common. */
-  quorumsOverlap: boolean;
+  /** The owners that a read needs to see every acknowledged write, if its read quorum has too few. */
+  freshQuorum: number | undefined;
   routesByTag: boolean;
   policyEpoch: Long;
 }
@@ -152,8 +152,9 @@ export class Cluster {
   remember({ name, policy, policy_epoch }: KeyspaceState): void {
     const [isQuorum, routesByTag] = [policy.replication === REPLICATION_QUORUM, policy.routing !== ROUTING_WHOLE];
     const { read_quorum, write_quorum, replicas } = policy;
-    const quorumsOverlap = ownersIn(read_quorum, replicas) + ownersIn(write_quorum, replicas) > replicas;
-    this.keyspaces.set(name, { isQuorum, quorumsOverlap, routesByTag, policyEpoch: policy_epoch });
+    const needed = replicas + 1 - ownersIn(write_quorum, replicas);
+    const freshQuorum = needed > ownersIn(read_quorum, replicas) ? needed : undefined;
+    this.keyspaces.set(name, { isQuorum, freshQuorum, routesByTag, policyEpoch: policy_epoch });
   }
 
   close(): void {

@@ -235,7 +235,8 @@ export class Keyspace {
     try {
       for (let cursor: string | null = ""; cursor !== null; ) {
         const page: Page = await fresh.page({ ...range, cursor });
-        count += await fresh.deleteMany(page.entries.map((entry) => entry.keyBuffer));
+        const keys = page.entries.map((entry) => entry.keyBuffer);
+        count += await this.deleteMany(keys, options);
         [cursor, hasDeleted] = [page.cursor, true];
       }
       return count;
@@ -322,9 +323,7 @@ export class Keyspace {
     const { name, timeoutMs } = this;
     const call = new Call(this.#cluster, timeoutMs, { keyspace: name, refreshes: true, signal });
     const info = await call.run(async () => call.keyspaceInfo);
-    const reads: KeyspaceOptions = info?.isQuorum
-      ? { quorum: info.quorumsOverlap ? this.#options.quorum : "all" }
-      : { read: "linearizable" };
+    const reads: KeyspaceOptions = info?.isQuorum ? { quorum: info.freshQuorum } : { read: "linearizable" };
     return new Keyspace(this.#cluster, name, { ...reads, timeoutMs, signal });
   }
 

@@ -8,6 +8,7 @@ from ._call import Call, Repeat
 from ._errors import BatchError, NotDoneError, QuorateError
 from ._failure import UNAVAILABLE, Failure
 from ._results import Result, absence_of, receipt_of, result_of
+from ._runtime import process_guard
 from .op import Operation
 
 OPERATIONS_MAX, BYTES_MAX = 1024, 4 << 20
@@ -42,7 +43,9 @@ async def run_in_parts(operations: list[Operation],
     results: list[Result] = []
     failed: set[bytes] = set()
     skipped = NotDoneError("it was not sent, since an earlier operation on its key failed", "BATCH_NOT_APPLIED")
+    check_process = process_guard()
     for part in _parts_of(operations):
+        check_process()
         answers = iter(await send([each for each in part if each.key not in failed]))
         added = [Result(each.key, error=skipped) if each.key in failed else next(answers) for each in part]
         failed.update(each.key for each in added if each.error and each.error.reason not in _OF_CONTENTS)

@@ -7,6 +7,7 @@ import re
 from collections.abc import Awaitable, Callable, Coroutine
 from typing import Any, TypeVar
 
+from ._channel import outwait_forks, unrepeatable_writes
 from ._cluster import Cluster, KeyspaceInfo, Node, jitter
 from ._errors import QuorateError, UnknownOutcomeError
 from ._failure import CANCELLED, DEADLINE_EXCEEDED, INVALID_ARGUMENT, NOT_FOUND, Failure
@@ -89,9 +90,12 @@ class Call:
         while True:
             try:
                 began = now()
-                result = await attempt(await self._prepare())
-                self.cluster.attempt_seconds = max(min(now() - began, _ATTEMPT_SECONDS_MIN),
-                                                   0.8 * self.cluster.attempt_seconds)
+                header = await self._prepare()
+                if not self.is_repeatable:
+                    unrepeatable_writes.add(self)
+                result = await attempt(header)
+                if self.deadline - began < _SHORT_TIMEOUT_SECONDS:
+                    self.cluster.attempt_seconds = max(now() - began, 0.8 * self.cluster.attempt_seconds)
                 if self.writes:  # a watch may end without an answer
                     self.node.answered_at = now()
                 if self._failures and self.keyspace and not self._is_cancelled:
@@ -103,6 +107,8 @@ class Call:
                 if pause is not None:  # the failure's text may quote a key
                     log.debug("retrying a call on %r in %.3f s: %s at node %s", self.keyspace, pause, failure.reason,
                               failed.address)
+            finally:
+                unrepeatable_writes.discard(self)
             if pause is None:
                 raise self.error_for(self.failure, self.may_be_applied, self.request_id, repeat)
             if pause > 0:
@@ -129,7 +135,7 @@ class Call:
         return error
 
     async def _prepare(self) -> dict[str, Any]:
-        # Greenlets and tasks go on in a forked child, where they would repeat the writes of the parent.
+        await outwait_forks(self.cluster.runtime, self.deadline)
         if self.cluster.is_closed or self._is_cancelled or self._process != os.getpid():
             raise Failure(CANCELLED, "the client is closed", reason="CLOSED", sent=False)
         if self._size > _REQUEST_BYTES_MAX:
@@ -142,13 +148,17 @@ class Call:
         info = self.keyspace_info = self.cluster.keyspaces.get(self.keyspace)
         missing = self.keyspace if self.needs_keyspace and info is None else ""
         looks_up = bool(missing) or not self.node.is_verified or self._size > LARGE_BYTES
-        if self.writes and (not self.is_repeatable or (info is not None and info.is_quorum)):
-            looks_up |= now() > self.node.answered_at + _IDLE_SECONDS
+        has_no_id = self.writes and (not self.is_repeatable or (info is not None and info.is_quorum))
+        was_idle = has_no_id and not looks_up and (
+            self.node.answered_at + _IDLE_SECONDS < now() < self.deadline - 4 * self.node.lookup_seconds)
+        looks_up |= was_idle
         if looks_up and now() < self.deadline:
             self.keyspace_info = await self.cluster.look_up(self.node, missing, patience, self.deadline) or info
         if now() >= self.deadline:
             raise Failure(DEADLINE_EXCEEDED, "the timeout passed before the request was sent", reason="DEADLINE",
                           sent=False)
+        if was_idle and now() + self.node.lookup_seconds > self.deadline:
+            raise Failure(CANCELLED, "too little of the timeout was left to send it", reason="DEADLINE", sent=False)
         header: dict[str, Any] = {"keyspace": self.keyspace, "cluster": self.cluster.id}
         if self.needs_keyspace:
             self._prepare_write(header)

@@ -21,21 +21,22 @@ import grpc
 
 from ._errors import NotDoneError
 from ._failure import UNAVAILABLE, Failure
+from ._gevent import has_greenlets, reserve_threads
 from ._messages import method
-from ._runtime import Runtime, has_greenlets, now
+from ._runtime import Runtime, now
 
-# A fork waits this long for the calls under way. Then they fail as on a broken connection.
-_DRAIN_SECONDS = 2
+# A fork waits this long for the calls under way, and no other begins. Then they fail as on a broken connection.
+_DRAIN_SECONDS, _DRAIN_SECONDS_UNREPEATABLE = 0.3, 2
 # gRPC shuts down in the background. If it did not last time, the program has other channels, and waiting is futile.
 _SHUTDOWN_SECONDS, _SHUTDOWN_SECONDS_MIN = 2, 0.05
 _CHECK_SECONDS = 0.001
-_GEVENT_THREADS = 10
 _GRPC_THREADS = (b"grpc_global_tim", b"grpc_shutdown", b"event_engine", b"lifeguard", b"timer_manager")
 # These versions keep their epoll instance after a shutdown, so parent and children would take each other's events.
 _NEEDS_POLL = [int(part) for part in grpc.__version__.split(".")[:2]] < [1, 59]
 _POLL_VARIABLE = "GRPC_POLL_STRATEGY"
 
 _open: set["weakref.ref[Channel]"] = set()
+unrepeatable_writes: set[object] = set()
 _forks: list[None] = []  # one for each that is under way
 _runs_in = 0  # the process in which a channel has started gRPC, until that is known to be shut down
 _shutdown_seconds: float = _SHUTDOWN_SECONDS
@@ -53,9 +54,8 @@ class Channel:
         self._channel: Any = None
         self._closing = threading.Lock()  # under gevent, gRPC miscounts a second close
         _open.add(weakref.ref(self, _open.discard))
-        if has_greenlets():  # gRPC waits for each channel in a thread of this pool
-            pool = sys.modules["gevent"].get_hub().threadpool
-            pool.maxsize = max(pool.maxsize, _GEVENT_THREADS + len(_open))
+        if has_greenlets():  # gRPC waits for each channel in a thread of gevent's pool
+            reserve_threads(len(_open))
         token = self.begin()
         if chooses_poll := _NEEDS_POLL and not _runs_in and _POLL_VARIABLE not in os.environ:
             os.environ[_POLL_VARIABLE] = "poll"
@@ -97,8 +97,9 @@ class Channel:
 
 def _close_all() -> None:
     channels = [channel for each in _open.copy() if (channel := each()) is not None]
-    deadline = now() + _DRAIN_SECONDS
-    while (calls := [stop for each in channels for stop in each.calls.copy().values()]) and now() < deadline:
+    began = now()
+    while (calls := [stop for each in channels for stop in each.calls.copy().values()]) and (
+            now() - began < (_DRAIN_SECONDS_UNREPEATABLE if unrepeatable_writes else _DRAIN_SECONDS)):
         for stop in filter(None, calls):
             stop()
         time.sleep(_CHECK_SECONDS)
@@ -142,9 +143,27 @@ def prepare_process(runtime: Runtime) -> None:
         _adapt_to_gevent()
 
 
+async def outwait_forks(runtime: Runtime, deadline: float) -> None:
+    while _forks and now() < deadline:
+        await runtime.sleep(_CHECK_SECONDS)
+
+
 def _before_fork() -> None:
-    global _runs_in, _shutdown_seconds
     _forks.append(None)
+    try:
+        _shut_down()
+    except BaseException:  # Python forks all the same
+        _shut_down()
+        raise
+
+
+def _in_child() -> None:
+    _forks.clear()
+    unrepeatable_writes.clear()
+
+
+def _shut_down() -> None:
+    global _runs_in, _shutdown_seconds
     if _runs_in in (0, os.getpid()):
         _close_all()
     if _runs_in == os.getpid():
@@ -165,4 +184,4 @@ def _at_exit() -> None:
 
 
 if hasattr(os, "register_at_fork"):
-    os.register_at_fork(before=_before_fork, after_in_parent=_forks.pop, after_in_child=_forks.clear)
+    os.register_at_fork(before=_before_fork, after_in_parent=_forks.pop, after_in_child=_in_child)

@@ -14,9 +14,11 @@ from ._channel import prepare_process
 from ._connection import Connection
 from ._credentials import Credentials
 from ._failure import DEADLINE_EXCEEDED, FAILED_PRECONDITION, Failure
+from ._gevent import has_greenlets, is_in_other_thread
+from ._messages import number_of, words
 from ._pipeline import Pipeline
 from ._retry_budget import RetryBudget
-from ._runtime import Runtime, Signal, has_greenlets, now
+from ._runtime import Runtime, Signal, now
 
 _REFRESH_SECONDS = 60
 _REFRESH_TIMEOUT_SECONDS = 2
@@ -35,6 +37,16 @@ class KeyspaceInfo:
     is_quorum: bool
     routes_by_tag: bool
     policy_epoch: int
+    fresh_read: dict[str, int]  # the header of a read that sees every acknowledged write
+
+
+def _fresh_read(policy: Any) -> dict[str, int]:
+    if policy.replication != _REPLICATION_QUORUM:
+        return {"read_mode": number_of("ReadMode", "read", "linearizable")}
+    named = {"all": policy.replicas, "quorum": policy.replicas // 2 + 1}
+    read, write = (named.get(words("QuorumSize").get(each, "quorum"), each)
+                   for each in (policy.read_quorum, policy.write_quorum))
+    return {} if read + write > policy.replicas else {"quorum": policy.replicas + 1 - write}
 
 
 class Node(Connection):
@@ -42,6 +54,7 @@ class Node(Connection):
     # leaves no write unknown.
     is_verified = False
     answered_at = -math.inf
+    lookup_seconds = 0.0
     _pipeline: Pipeline | None = None
 
     def shared_pipeline(self) -> Pipeline:
@@ -77,6 +90,7 @@ class Cluster:
         self._inherited: list[Node] = []
         self._first_use: dict[object, threading.Lock] = {}  # by owner
         self._refresh_at = math.inf
+        is_in_other_thread()
 
     def __del__(self) -> None:
         # The threads of a pipeline would outlive a client that nobody closed.
@@ -105,7 +119,7 @@ class Cluster:
         self._nodes = {address: Node(self.runtime, address, self._credentials)
                        for address in jitter.sample(self._endpoints, len(self._endpoints))}
         self.current = next(iter(self._nodes.values()))
-        self.attempt_seconds = 0.0  # the longest of the recent attempts
+        self.attempt_seconds = 0.0  # the longest of the recent attempts with a short timeout
         self.retry_budget = RetryBudget()
         self.keyspaces: dict[str, KeyspaceInfo] = {}
         self.open_calls: set[object] = set()  # of single operations
@@ -151,7 +165,7 @@ class Cluster:
     def remember(self, keyspace: Any) -> KeyspaceInfo:
         info = self.keyspaces[keyspace.name] = KeyspaceInfo(keyspace.policy.replication == _REPLICATION_QUORUM,
                                                             keyspace.policy.routing != _ROUTING_WHOLE,
-                                                            keyspace.policy_epoch)
+                                                            keyspace.policy_epoch, _fresh_read(keyspace.policy))
         return info
 
     def close(self) -> None:
@@ -173,8 +187,10 @@ class Cluster:
         lookup.failure = Failure(DEADLINE_EXCEEDED, f"node {node.address}: the request was cancelled")
         try:
             node.reload_certificates()
+            began = now()
             state = await node.call(
                 "Admin.GetClusterState", {"named_only": True, "keyspaces": [keyspace] if keyspace else []}, seconds)
+            node.lookup_seconds = now() - began
             self._learn(node, state)
             lookup.keyspace = next((self.remember(each) for each in state.keyspaces if each.name == keyspace), None)
             lookup.failure = None

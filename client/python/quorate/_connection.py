@@ -63,10 +63,10 @@ class Connection:
                 channel.end(token)
 
     def watch(self, fields: dict[str, Any]) -> "Stream":
-        return self._stream("KeyValue.Watch", "unary_stream", method("KeyValue.Watch")[1](**fields), None)
+        return self._stream("KeyValue.Watch", "unary_stream", method("KeyValue.Watch")[1](**fields), lambda: True)
 
-    def pipeline(self, messages: AsyncIterator[Any], stop: Callable[[], None]) -> "Stream":
-        """`stop` must make the messages end."""
+    def pipeline(self, messages: AsyncIterator[Any], stop: Callable[[], bool]) -> "Stream":
+        """`stop` makes the messages end, and returns whether no answer is awaited."""
         return self._stream("KeyValue.Pipeline", "stream_stream", iterate(messages), stop)
 
     def close(self) -> None:
@@ -76,7 +76,7 @@ class Connection:
         if channel is not None:
             channel.close()
 
-    def _stream(self, name: str, kind: str, request: Any, stop: Callable[[], None] | None) -> "Stream":
+    def _stream(self, name: str, kind: str, request: Any, stop: Callable[[], bool]) -> "Stream":
         channel = self._current_channel()
         token = channel.begin()
         try:
@@ -84,7 +84,7 @@ class Connection:
         except (grpc.RpcError, ValueError, Failure) as error:
             channel.end(token)
             raise self._failure_of(error, channel) from None
-        channel.calls[token] = stop or call.cancel
+        channel.calls[token] = lambda: stop() and call.cancel()
         call.add_done_callback(lambda _: channel.end(token))
         return Stream(self.address, call)
 

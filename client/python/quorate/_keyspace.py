@@ -13,7 +13,7 @@ from ._failure import Failure
 from ._lock import Lock
 from ._messages import number_of
 from ._results import Entry, Page, Result, absence_of, result_of
-from ._runtime import now
+from ._runtime import now, process_guard
 from ._scan import Scan, range_of
 from ._session import Session
 from ._values import json_of, text_of, to_json
@@ -148,13 +148,15 @@ class Keyspace:
         self._refuse_session("delete_prefix")
         if not op.to_bytes("prefix", prefix):
             raise ValueError("prefix must not be empty, which would delete all keys")
+        check_process = process_guard()
         info = await keyspace_info(self._cluster, self.name, self._timeout)
-        newest = self if info.is_quorum else self.with_options(read="linearizable")
-        scan, count = newest._scan(0, False, True, prefix=prefix), 0
+        scan = Scan(self._cluster, self.name, info.fresh_read, range_of(prefix=prefix) | {"keys_only": True})
+        count = 0
         try:
             while not scan.has_ended:
-                count += len(await self.batch([op.delete(each.key)
-                                               for each in await scan.read(OPERATIONS_MAX, self._timeout)]))
+                entries = await scan.read(OPERATIONS_MAX, self._timeout)
+                check_process()
+                count += len(await self.batch(op.delete(each.key) for each in entries))
         except QuorateError as error:
             if isinstance(error, NotDoneError) and not count:
                 raise

@@ -12,7 +12,7 @@ from ._errors import (ConditionFalseError, LockLostError, LockTimeoutError, NotD
                       UnknownOutcomeError)
 from ._lease import Lease, is_transient
 from ._results import Result
-from ._runtime import now
+from ._runtime import now, process_guard
 from ._transaction import transact
 from .op import Operation
 
@@ -41,12 +41,14 @@ class _Waiter:
         self._routing_key = tag[1] if tag else lock.key
         self._prefix = b"{%s}~queue/%d/%s/" % (self._routing_key, len(lock.key), lock.key)
         self._place: Lease | None = None
+        self._check_process = process_guard()
 
     async def run(self) -> Lease | None:
         lease = None
         try:
             lease = await self._wait(await self._has_queue())
             await self._leave()  # now, or a program that exits would leave a place that blocks others
+            self._check_process()
             return lease
         except BaseException:
             await (self._leave() if lease is None else lease.release())
@@ -102,10 +104,12 @@ class _Waiter:
         return lease
 
     async def _try(self) -> Lease | None:
+        self._check_process()
         lock = self._lock
         return await self._take(Lease(lock._keyspace, lock.key, lock._value, lock._ttl, lock._on_lost))
 
     async def _join(self) -> None:
+        self._check_process()
         key = self._prefix + request_id_text(self._cluster.new_request_id()).encode()
         ttl = min(max(self._lock._ttl, _PLACE_SECONDS_MIN), _PLACE_SECONDS_MAX)
         self._place = await self._take(Lease(self._lock._keyspace, key, b"", ttl))

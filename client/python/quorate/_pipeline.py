@@ -85,6 +85,10 @@ class Pipeline:
                 pending.answered.set()
         self._has_work.set()
 
+    def _wind_up(self) -> bool:
+        self.stop_sending()
+        return not self._sent
+
     async def _messages(self) -> AsyncIterator[Any]:
         while self._end is None:
             await self._has_work.wait_for(math.inf)
@@ -114,7 +118,7 @@ class Pipeline:
     async def _read(self) -> None:
         why = None
         try:
-            stream = self._connection.pipeline(self._messages(), self.stop_sending)
+            stream = self._connection.pipeline(self._messages(), self._wind_up)
             while True:
                 response = stream.read()
                 is_first, self._heard_at = self._heard_at == -math.inf, now()

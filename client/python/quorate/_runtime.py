@@ -5,13 +5,17 @@ never suspend, so `finish` runs any call to its end without an event loop.
 """
 
 import contextlib
+import os
 import sys
 import threading
 import time
-from collections.abc import AsyncIterator, Coroutine, Iterator
+from collections.abc import AsyncIterator, Callable, Coroutine, Iterator
 from typing import Any, TypeVar
 
 import grpc
+
+from ._errors import NotDoneError
+from ._gevent import has_greenlets, is_in_other_thread, run_in_main_thread, spawn_greenlet
 
 T = TypeVar("T")
 
@@ -21,13 +25,20 @@ def now() -> float:
     return time.clock_gettime(time.CLOCK_BOOTTIME) if sys.platform == "linux" else time.monotonic()
 
 
-def has_greenlets() -> bool:
-    """Returns whether gevent has replaced the threads. A server may do that long after the import."""
-    monkey = sys.modules.get("gevent.monkey")
-    return monkey is not None and bool(monkey.is_module_patched("threading"))
+def process_guard() -> Callable[[], None]:
+    """Greenlets and tasks go on in a forked child. The result raises there, so that it repeats no write."""
+    process = os.getpid()
+
+    def check() -> None:
+        if os.getpid() != process:
+            raise NotDoneError("the call belongs to the process that this one was forked from", "CLOSED")
+
+    return check
 
 
 def finish(work: Any) -> Any:
+    if is_in_other_thread():
+        return run_in_main_thread(lambda: finish(work))
     try:
         work.send(None)
     except StopIteration as stop:
@@ -98,7 +109,7 @@ class Runtime:
                 ended.set()
 
         if has_greenlets():  # as a Thread, it would end with a traceback in a forked child
-            sys.modules["gevent"].spawn(run)
+            spawn_greenlet(run)
         else:
             threading.Thread(target=run, name="quorate", daemon=True).start()
         return ended

@@ -10,7 +10,7 @@ from ._call import Call, is_worth_trying
 from ._cluster import Cluster, jitter
 from ._errors import ConditionFalseError, NotDoneError, QuorateError
 from ._results import Result
-from ._runtime import now
+from ._runtime import now, process_guard
 from ._values import json_of, text_of, to_json
 from .op import UNSET, Data, Operation, Seconds, Unset
 
@@ -165,10 +165,16 @@ class Transaction:
 
 async def run_until_valid(cluster: Cluster, read: Read, function: Callable[[Transaction], Awaitable[T]],
                           timeout: float) -> T:
-    deadline, runs = now() + timeout, 0
+    deadline, runs, check_process = now() + timeout, 0, process_guard()
+
+    async def guarded(transaction: Transaction) -> T:
+        returned = await function(transaction)
+        check_process()
+        return returned
+
     while True:
         runs += 1
-        if results := await _run_once(cluster, Transaction(read, deadline), function, timeout):
+        if results := await _run_once(cluster, Transaction(read, deadline), guarded, timeout):
             return results[0]
         pause = jitter.uniform(0, min(runs / 1000, _RERUN_PAUSE_SECONDS_MAX))
         if not is_worth_trying(pause, deadline, timeout):

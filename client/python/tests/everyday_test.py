@@ -13,6 +13,8 @@ import quorate
 import quorate.asyncio
 from library_test import NODE, PATIENCE_S, KeyspaceTest
 from quorate import op
+from quorate._client import _policy
+from quorate._cluster import _fresh_read
 from quorate._connection import Connection
 from quorate._environment import with_environment
 from quorate._failure import Failure
@@ -81,6 +83,11 @@ class EverydayTest(KeyspaceTest):
             self.keys.delete_prefix("k")
         self.assertEqual(self.keys.delete_prefix("k"), 52)
 
+    def test_delete_prefix_reads_at_enough_owners(self):
+        for write, header in (("one", {"quorum": 3}), ("quorum", {"quorum": 2}), ("all", {})):
+            policy = _policy(dict(replication="quorum", replicas=3, read_quorum=1, write_quorum=write))
+            self.assertEqual(_fresh_read(policy), header)
+
     def test_a_prefix_of_the_highest_bytes_has_a_range(self):
         self.keys.put_many(dict.fromkeys([b"a\xff1", b"b", b"\xff\xff"], "v"))
         for prefix, key in ((b"a\xff", b"a\xff1"), (b"\xff", b"\xff\xff")):
@@ -119,7 +126,7 @@ def test_first(quorate_keyspace):
 def test_second(quorate_keyspace):
     assert not list(quorate_keyspace.scan())""")
         environment = os.environ | {"KVCTL_ENDPOINTS": NODE, "KVCTL_SECURE": "1", "TMPDIR": str(folder)}
-        subprocess.run([sys.executable, "-Bm", "pytest", "-qpno:cacheprovider"], cwd=folder, env=environment,
+        subprocess.run([sys.executable, "-Bm", "pytest", "-pno:cacheprovider"], cwd=folder, env=environment,
                        check=True, timeout=PATIENCE_S, stdout=sys.stderr)
         self.assertCountEqual(os.listdir(folder), ["conftest.py", "test_it.py"])
 

@@ -116,6 +116,33 @@ class ProcessTest(KeyspaceTest):
         self.run_program("client.ping()\n" + GEVENT + program)
         self.assertEqual(self.keys.get("n"), b"50")
 
+    def test_a_real_thread_may_call_under_gevent(self):
+        self.run_program("""
+            for number in (1, 3):
+                assert gevent.get_hub().threadpool.apply(keys.increment, ["n"]) == number
+                keys.increment("n")""", GEVENT)
+
+    def test_greenlets_that_go_on_in_a_child_repeat_no_write(self):
+        self.run_program("""
+            import contextlib, gevent.event
+            forked, holder = gevent.event.Event(), keys.lock("l", 60)
+            def count_with_lock():
+                with keys.lock("l", 60):
+                    keys.increment("n")
+            def quietly(work, *arguments):
+                with contextlib.suppress(quorate.QuorateError):
+                    work(*arguments)
+            holder.acquire()
+            works = [gevent.spawn(quietly, *each) for each in (
+                [count_with_lock], [keys.batch, [quorate.op.increment("n")] * 5000],
+                [client.transaction, lambda it: forked.wait() and it.increment(keys, "n")])]
+            gevent.idle()
+            in_child(lambda: (forked.set(), gevent.joinall(works)))
+            forked.set()
+            holder.release()
+            gevent.joinall(works)""", GEVENT)
+        self.assertEqual(self.keys.get("n"), b"5002")
+
     def test_short_lived_event_loops_share_one_client(self):
         keys = quorate.asyncio.connect(NODE, timeout=PATIENCE_S).keyspace(self.name)
 
