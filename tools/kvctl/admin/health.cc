@@ -338,6 +338,8 @@ void AddTaskFindings(const NodeStatuses& answers, std::vector<Finding>* findings
     } else if (task.kind == client::ClusterTaskKind::kRestore) {
       findings->push_back({Health::kHealthy, fmt::format("the restore of {} is not finished",
                                                          Printable(task.keyspace))});
+    } else if (WaitsToReplace(task, answers.tasks)) {
+      findings->push_back({Health::kHealthy, AbsenceText(task) + ": " + Printable(task.waits_for)});
     } else if (task.unit == "replicas" || task.unit == "leaders" ||
                (task.kind == client::ClusterTaskKind::kCopy && !task.unit.empty())) {
       findings->push_back({Health::kHealthy, TaskProgress(task)});
@@ -425,7 +427,10 @@ std::string HealthLine(const NodeStatuses& answers, Health health) {
       ready += answers.statuses[i].ok() && answers.statuses[i].node.ready ? 1 : 0;
     }
   }
-  return fmt::format("{}: {} of {} nodes ready", NameOf(health), ready, needed);
+  return fmt::format("{}: {} of {} nodes ready{}", NameOf(health), ready, needed,
+                     health == Health::kUnavailable && ready == needed
+                         ? ", but some partitions cannot serve"
+                         : "");
 }
 
 std::string FindingsText(const std::vector<Finding>& findings) {

@@ -100,6 +100,24 @@ TEST_F(HealthTest, ThreeNodesAreNotHealthyUntilTheClusterStateSurvivesOne) {
   EXPECT_EQ(text(), "");
 }
 
+TEST_F(HealthTest, TheHeadlineSaysWhyReadyNodesAreNotEnough) {
+  answers_.replicas[1].replicas[0].role = client::ReplicaRole::kCandidate;
+  EXPECT_EQ(HealthLine(answers_, health()),
+            "unavailable: 3 of 3 nodes ready, but some partitions cannot serve");
+}
+
+TEST_F(HealthTest, AReplacementShowsProgressOnlyOnceAReplicaMoves) {
+  answers_.tasks = {{.kind = client::ClusterTaskKind::kReplace,
+                     .from_nodes = {3},
+                     .left = 4,
+                     .unit = "replicas",
+                     .waits_for = "it may return"},
+                    {.kind = client::ClusterTaskKind::kMove, .from_nodes = {2}}};
+  EXPECT_EQ(text(), "node 3 is unavailable, and nothing moves yet: it may return\n");
+  answers_.tasks[1].from_nodes = {3};
+  EXPECT_EQ(text(), "replace node 3: 4 replicas left\n");
+}
+
 TEST_F(HealthTest, OnlyATaskThatIsStuckNeedsAttention) {
   answers_.tasks.push_back({.kind = client::ClusterTaskKind::kDrain, .from_nodes = {3}});
   EXPECT_EQ(text(), "");

@@ -120,6 +120,19 @@ std::string TaskName(const client::ClusterTask& task) {
   return client::PrintedText(task.kind) + " " + SubjectOf(task);
 }
 
+bool WaitsToReplace(const client::ClusterTask& task, const std::vector<client::ClusterTask>& all) {
+  return task.kind == client::ClusterTaskKind::kReplace && !task.time_left &&
+         std::ranges::none_of(all, [&task](const client::ClusterTask& other) {
+           return other.kind == client::ClusterTaskKind::kMove &&
+                  std::ranges::find_first_of(other.from_nodes, task.from_nodes) !=
+                      other.from_nodes.end();
+         });
+}
+
+std::string AbsenceText(const client::ClusterTask& task) {
+  return SubjectOf(task) + " is unavailable, and nothing moves yet";
+}
+
 std::string TaskProgress(const client::ClusterTask& task) {
   return fmt::format("{}: {} left{}{}", TaskName(task), LeftCell(task),
                      task.time_left ? ", about " : "", TimeLeftText(task));
@@ -175,12 +188,14 @@ std::string TasksText(const std::vector<TaskRow>& rows, bool colour) {
     return "nothing is under way, and nothing waits\n";
   }
   Table table({"kind", "of", "nodes", "done", "left", "for", "eta", "stuck"});
+  std::vector<client::ClusterTask> all;
+  std::ranges::transform(rows, std::back_inserter(all), &TaskRow::task);
   for (const auto& [kind, task, timed] : rows) {
-    table.Add(
-        {kind, SubjectOf(task, kSubjectWidth), Cut(NodesCell(task), kNodesWidth), ShareCell(task),
-         LeftCell(task), timed ? DurationText(static_cast<uint64_t>(task.age.count())) : "-",
-         task.time_left ? TimeLeftText(task) : "-", task.stuck ? "yes" : "no"},
-        task.stuck ? Table::Mark::kBad : Table::Mark::kNone);
+    table.Add({kind, SubjectOf(task, kSubjectWidth), Cut(NodesCell(task), kNodesWidth),
+               WaitsToReplace(task, all) ? "waits" : ShareCell(task), LeftCell(task),
+               timed ? DurationText(static_cast<uint64_t>(task.age.count())) : "-",
+               task.time_left ? TimeLeftText(task) : "-", task.stuck ? "yes" : "no"},
+              task.stuck ? Table::Mark::kBad : Table::Mark::kNone);
   }
   return table.Fitted({"for"}).Aligned(colour) + "\n" + ReasonsText(rows);
 }

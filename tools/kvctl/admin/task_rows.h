@@ -32,6 +32,11 @@ struct TaskRow {
 
 // As in "move orders/3".
 [[nodiscard]] std::string TaskName(const client::ClusterTask& task);
+// Returns whether `task` is to replace a node, and none of `all` has begun to move its replicas.
+[[nodiscard]] bool WaitsToReplace(const client::ClusterTask& task,
+                                  const std::vector<client::ClusterTask>& all);
+// As in "node 3 is unavailable, and nothing moves yet".
+[[nodiscard]] std::string AbsenceText(const client::ClusterTask& task);
 // As in "drain node 3: 12 replicas left, about 40s".
 [[nodiscard]] std::string TaskProgress(const client::ClusterTask& task);
 

@@ -34,6 +34,16 @@ TEST(TaskRowsTest, TheWidestFitsEightyColumnsWithReasonsBelow) {
   EXPECT_EQ(text.find("bring"), text.rfind("bring"));
 }
 
+TEST(TaskRowsTest, AReplacementThatHasNotBegunWaits) {
+  const TaskRow replace = RowOf({.kind = client::ClusterTaskKind::kReplace,
+                                 .from_nodes = {3},
+                                 .left = 4,
+                                 .unit = "replicas"});
+  const TaskRow move = RowOf({.kind = client::ClusterTaskKind::kMove, .from_nodes = {3}});
+  EXPECT_THAT(TasksText({replace}, /*colour=*/false), HasSubstr("waits"));
+  EXPECT_THAT(TasksText({replace, move}, /*colour=*/false), HasSubstr("0 %"));
+}
+
 TEST(TaskRowsTest, TextOfOthersDoesNotSteerTheTerminal) {
   const std::string text = TasksText({RowOf({.waits_for = "\x1b[2J{}"})}, /*colour=*/false);
   EXPECT_THAT(text, HasSubstr("\\x1b[2J{}"));
