@@ -1,9 +1,11 @@
 """kvctl top, the console and the lab: headless Chromium against real nodes."""
 
+import base64
 import contextlib
 import http.client
 import json
 import os
+import re
 import shutil
 import signal
 import socket
@@ -35,6 +37,24 @@ window.fetch = async (...words) => {
   return Response.json(answer);
 };
 """
+# The text of some elements, with the marks that the style sheet draws.
+MARKED = """
+const text = (node) => node.matches?.(".escape") ? `<${node.dataset.label}>`
+  : node.matches?.(".space") ? "·".repeat(node.textContent.length)
+  : node.data ?? [...node.childNodes].map(text).join("");
+return [...document.querySelectorAll(arguments[0])].map(text);
+"""
+LAB_KEYSPACES = ("orders", "catalog", "carts", "clicks")
+# For each experiment: the nodes that it hits, and each keyspace's "reads writes" there and at the other nodes.
+EXPERIMENTS = {
+    "Kill a node": ({1}, ["down"] * 4, ["ok ok", "ok ok", "ok ok", "(ok|stale) ok"]),
+    "Lose two zones": ({2, 3, 5, 6}, ["down"] * 4, ["fail fail", "(ok|stale) fail", "(ok|stale) ok", "(ok|stale) ok"]),
+    "Cut off a zone": ({1, 4}, ["fail fail", "stale fail", "stale ok", "stale ok"],
+                       ["ok ok", "ok ok", "stale ok", "stale ok"]),
+    "Isolate a node": ({1}, ["fail fail", "(stale|some|fail) fail", "fail fail", "stale ok"],
+                       ["ok ok", "ok ok", "ok ok", "stale ok"]),
+    "Slow the network": (set(), [], ["ok ok", "(ok|stale) ok", "ok ok", "(ok|stale) ok"]),
+}
 
 
 class BrowserTest(ClusterTest):
@@ -84,6 +104,14 @@ class BrowserTest(ClusterTest):
         path = f"//button[@aria-label='{label}' or normalize-space()='{label}']"
         self.wait(lambda: self.browser.find_elements(By.XPATH, path), label)
         self.browser.find_element(By.XPATH, path).send_keys(Keys.ENTER)
+
+    def points_on_arrival(self, path, label):
+        """How many points a chart has before its view has got any answer."""
+        return self.browser.execute_async_script("""
+            const [path, label, done] = arguments;
+            const chart = () => Chart.getChart(document.querySelector(`canvas[aria-label^='${label}']`));
+            addEventListener("hashchange", () => done(chart().data.datasets[0]?.data.length ?? 0), {once: true});
+            location.hash = path;""", path, label)
 
     def assert_no_page_error(self):
         self.assertEqual([entry["message"] for entry in self.browser.get_log("browser")], [])
@@ -143,7 +171,7 @@ class ConsoleTest(BrowserTest):
             self.assert_code(DONE, self.nodes.kvctl("put", "carts", MARKUP, value))
         self.open(self.url + "/keys/carts")
         self.see("2 siblings")
-        self.browser.find_element(By.CSS_SELECTOR, "button.key").send_keys(Keys.ENTER)
+        self.browser.find_element(By.CSS_SELECTOR, "a.key").send_keys(Keys.ENTER)
         self.see("served by quorum-read", "dd")
         self.assertCountEqual(self.texts("pre"), [MARKUP, "</pre><script>document.title=1</script>"])
         self.see(self.nodes.kvctl("get", "carts", MARKUP).json()["version"], "dd")
@@ -161,9 +189,106 @@ class ConsoleTest(BrowserTest):
         self.open(self.url + "/keys/notes")
         self.see("23h", "td")
         self.press("Next page")
-        self.wait(lambda: self.texts("button.key") == [f"k{i}" for i in range(50, 60)], "the second page")
+        self.wait(lambda: self.texts("a.key") == [f"k{i}" for i in range(50, 60)], "the second page")
         self.browser.find_element(By.CSS_SELECTOR, "input").send_keys("k0", Keys.ENTER)
-        self.wait(lambda: self.texts("button.key") == [f"k0{i}" for i in range(10)], "the prefix")
+        self.wait(lambda: self.texts("a.key") == [f"k0{i}" for i in range(10)], "the prefix")
+
+    def store(self, records):
+        lines = (json.dumps({"key_b64": base64.b64encode(key).decode(), "value_b64": base64.b64encode(value).decode()})
+                 for key, value in records.items())
+        self.assert_code(DONE, self.nodes.kvctl("import", "notes", "-", stdin="\n".join(lines).encode()))
+
+    def see_marked(self, expected, selector):
+        self.wait(lambda: self.browser.execute_script(MARKED, selector)[:1] == [expected], f"{selector} is {expected}")
+
+    def test_large_values_cut_no_page_short_and_make_the_size_an_estimate(self):
+        self.store({b"k%02d" % i: b"1234567" for i in range(60)})
+        self.open(self.url + "/keyspace/notes")
+        self.see("It holds 60 keys in 600 B", "#size")
+        self.go("/")
+        self.see("60\t600 B", "tr")
+        self.store({b"k%02d" % i: b"x" * 1_000_000 for i in range(0, 60, 4)})
+        self.go("/keys/notes")
+        self.see("Page 1")
+        self.assertEqual(self.texts("a.key"), [f"k{i:02}" for i in range(50)])
+        self.see("an estimate", "#size")
+        self.press("Next page")
+        self.see("Page 2")
+        self.browser.find_element(By.LINK_TEXT, "k52").click()
+        self.see("only the beginning is shown", "h3")
+        self.assertEqual(self.texts("a.key"), [f"k{i}" for i in range(50, 60)])
+
+    def test_formatting_json_changes_only_its_layout(self):
+        stored = r'{"b":12345678901234567890123,"1":[1.10,1e999,{ }],"b":"<b>\u0041\",:{\\"}'
+        self.store({b"json": stored.encode(), b"broken": b'{"a":1,}', b"deep": b"[" * 20_000 + b"]" * 20_000,
+                    b"long": json.dumps(["word" * 20] * 1000).encode()})
+        self.open(self.url + "/keys/notes/json")
+        self.see_marked('{\n  "b": 12345678901234567890123,\n  "1": [\n    1.10,\n    1e999,\n    {}\n  ],\n'
+                        r'  "b": "<b>\u0041\",:{\\"' '\n}', "pre")
+        self.press("Format JSON")
+        self.see_marked(stored, "pre")
+        for key, start in (("broken", '{"a":1,}'), ("long", '[\n  "word'), ("deep", "[\n  [\n")):
+            self.go("/keys/notes/" + key)
+            self.see(start, "pre")
+        self.assertLess(len(self.texts("pre")[0]), 2_000_000)
+        self.assert_no_page_error()
+
+    def test_any_key_has_a_link_and_hides_no_character(self):
+        keys = {b" a  b ": "·a··b·", b"#token=x/../%41?+/": "#token=x/../%41?+/", b"..": "..",
+                b"\0\t\r": r"<\x00\t\r>", b"\xff\\xff": r"<\xff>\xff", b"javascript:alert(1)": "javascript:alert(1)",
+                "\ufeffé\u202eb\xa0".encode(): r"<\u{feff}>é<\u{202e}>b<\u{a0}>",
+                MARKUP.encode(): MARKUP.replace(" ", "·")}
+        self.store({key: key.hex().encode() + b" is  it \r\n" for key in keys})
+        self.open(self.url + "/keys/notes")
+        self.see("Page 1")
+        self.assertEqual(self.browser.execute_script(MARKED, "a.key"), [keys[key] for key in sorted(keys)])
+        links = [each.get_attribute("href") for each in self.browser.find_elements(By.CSS_SELECTOR, "a.key")]
+        self.addCleanup(self.browser.switch_to.window, self.browser.current_window_handle)
+        self.browser.switch_to.new_window("tab")
+        self.addCleanup(self.browser.close)
+        for key, link in zip(sorted(keys), links):
+            self.browser.get(link)
+            self.see_marked(key.hex() + " is··it·<\\r><\\n>\n", "pre")
+            self.see_marked(keys[key], "dd")
+            self.assertEqual((self.texts("dd a"), self.texts("main img, main b")), ([link], []))
+        self.store({key: b"changed"})
+        self.browser.find_elements(By.CSS_SELECTOR, "a.key")[-1].click()
+        self.see("changed", "pre")
+        self.go("/keys/notes/%zz%<b>")
+        self.see_marked("%zz%<b>", "dd")
+        self.assertEqual(len(self.texts(".error")), 1)
+
+    def test_charts_go_on_while_another_view_is_shown(self):
+        self.open(self.url + "/keys/notes")
+        self.wait(lambda: self.browser.execute_script(
+            "return performance.getEntriesByName(location.origin + '/api/cluster').length") > 2, "three answers")
+        for path, label in (("/", "Operations"), ("/keyspace/notes", "Operations"), ("/node/1", "Memory")):
+            self.assertGreaterEqual(self.points_on_arrival(path, label), 2, path)
+
+    def test_a_node_has_a_page_also_when_it_is_down(self):
+        nodes = self.new_cluster(3)
+        nodes.start_and_init()
+        wait_until(lambda: len(nodes.status()["meta_nodes"]) == 3, PATIENCE_S, "three voters")
+        nodes.create_keyspace("single", "--partitions", "4", replicas=1)
+        nodes.create_keyspace("triple", "--partitions", "2")
+        self.assert_code(DONE, nodes.kvctl_again("put", "triple", "k", "v"))
+        self.assert_code(DONE, nodes.kvctl_again("cluster", "set", "--replace-after", "24h"))
+        self.open(self.serve(nodes.kvctl_command("console"))[1]["url"])
+        self.see("raft × 3\t2\t1\t2 B", "tr")
+        self.see("3 of 3", "#health")
+        self.browser.find_elements(By.LINK_TEXT, "Details")[2].click()
+        self.see("Node 3", "h1")
+        self.see("triple\t2\t", "tr")
+        next(node for node in nodes.nodes if node.address in self.texts("dd")).kill()
+        self.see("no answer", "h1")
+        self.see("node 3 is unavailable, and nothing moves yet", "li")
+        self.go("/node/1")
+        self.see("Node 3\t–\tnot heard", "tr")
+        self.go("/keyspace/single")
+        self.see("at least 0 keys", "#size")
+        self.go("/node/9")
+        self.see("has no node 9", "#trouble")
+        self.assert_no_page_error()
 
     def test_a_setting_changes_only_as_previewed_and_confirmed(self):
         def read_mode():
@@ -236,6 +361,9 @@ class ConsoleTest(BrowserTest):
         self.assertEqual(self.texts("td button")[0], "Node 77")
         self.assertEqual(len(self.texts(".ring .node")), 100)
         self.assertLess(len(self.texts(".ring *")), 600)
+        hues = self.browser.execute_script("return [...document.querySelectorAll('.ring circle')]"
+                                           ".map((each) => parseFloat(each.getAttribute('fill').split(' ')[2]))")
+        self.assertTrue(all(120 < hue < 310 for hue in hues), "no node's own colour is red or orange")
         for _ in range(20):
             if self.browser.switch_to.active_element.text != "Node 2":
                 webdriver.ActionChains(self.browser).send_keys(Keys.TAB).perform()
@@ -276,6 +404,7 @@ class DemoTest(BrowserTest):
         self.assertEqual(self.texts("dialog[open]"), [])
         self.go("/keys/demo")
         self.wait(lambda: self.texts("h2")[-1:] == ["Record"] and "guest" in "".join(self.texts(".error")), "a refusal")
+        self.see("kvctl grant guest", ".error code")
         self.assertNotIn("greeting", self.texts("body")[0])
         self.assert_code(DONE, run([*admin, "grant", "guest", "read", "demo"]))
         self.assertIn("greeting", [row["key"] for row in top(guest)["keys"]])
@@ -290,10 +419,46 @@ class DemoTest(BrowserTest):
         for (keyspace, node), outcomes in expected.items():
             self.wait(lambda: self.cell(keyspace, node) == outcomes, f"{keyspace} at node {node}: {outcomes}")
 
+    def run_experiment(self, name):
+        self.press(name)
+        self.see(name, ".experiments [aria-pressed=true]")
+        for place in range(1, 5):
+            self.see("seen now", f".claim:nth-child({place}) .badge")
+
+    def test_each_experiment_ends_as_it_predicts(self):
+        self.open(self.serve([KVCTL, "demo", "--console", "--output", "jsonl"])[1]["console"])
+        self.see("PC stays consistent")
+        for name, (hit, there, elsewhere) in EXPERIMENTS.items():
+            self.run_experiment(name)
+            for node in range(1, 7):
+                for keyspace, pattern in zip(LAB_KEYSPACES, there if node in hit else elsewhere):
+                    self.wait(lambda: re.fullmatch(pattern, " ".join(self.cell(keyspace, node))),
+                              f"{name}: {keyspace} at node {node} is {pattern}")
+        self.wait(lambda: len(self.texts("[data-keyspace=carts] .slow")) == 12, "carts always waits")
+        self.wait(lambda: len(self.texts("[data-keyspace=clicks] .healthy")) > 0, "clicks does not")
+        self.go("/")
+        self.see("Ring", "h2")
+        self.assertGreater(self.points_on_arrival("/lab", "The stalest"), 2)
+        self.see("Slow the network", "[aria-pressed=true]")
+        self.press("Slow down: node 1")
+        self.see("Choose one")
+        self.assert_no_page_error()
+
+    def test_the_predictions_fit_a_lab_of_three_nodes(self):
+        _, demo = self.serve([KVCTL, "demo", "--console", "--nodes", "3", "--output", "jsonl"])
+        kvctl = [KVCTL, "--endpoints", demo["endpoints"][1], "--timeout", "60s", "--output", "json"]
+        self.assertEqual(run([*kvctl, "status"]).json()["settings"]["replace_after_ms"], 0)
+        self.open(demo["console"])
+        self.run_experiment("Cut off a zone")
+        self.see("node 1 is alone", ".claim")
+        self.go("/node/1")
+        self.see("kvctl status", "li code")
+        self.assertNotIn("`", self.texts("main")[0])
+
     def test_the_lab_shows_a_partition_and_its_healing(self):
         process, demo = self.serve([KVCTL, "demo", "--console", "--output", "jsonl"])
         self.open(demo["console"])
-        well = {(name, node): ["ok", "ok"] for name in ("orders", "catalog", "carts", "clicks") for node in (1, 2)}
+        well = {(name, node): ["ok", "ok"] for name in LAB_KEYSPACES for node in (1, 2)}
         self.wait_for_cells(well)
         self.assertEqual(self.texts("tbody th small"), ["PC/EC", "PC/EL", "PA/EC", "PA/EL"])
         self.press("Cut off: node 1")

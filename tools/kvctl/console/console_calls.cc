@@ -5,6 +5,8 @@
 #include <map>
 #include <memory>
 #include <string>
+#include <thread>
+#include <tuple>
 #include <utility>
 #include <vector>
 
@@ -14,6 +16,7 @@
 #include "tools/kvctl/admin/health.h"
 #include "tools/kvctl/admin/policy_text.h"
 #include "tools/kvctl/admin/task_rows.h"
+#include "tools/kvctl/cli/fan_out.h"
 #include "tools/kvctl/console/console_settings.h"
 #include "tools/kvctl/measure/reports.h"
 #include "tools/kvctl/output/receipt_text.h"
@@ -24,9 +27,12 @@ namespace quorate::kvctl {
 namespace {
 
 constexpr std::chrono::milliseconds kStatusesReusedFor(900);
+constexpr std::chrono::milliseconds kLeaderHandoverTime(300);
 constexpr uint32_t kConsoleSamplesMax = 12'000;
 constexpr size_t kConsoleTopRows = 10;
 constexpr uint64_t kKeysOfAPage = 50;
+// A large value ends a scan's answer early, and very many deleted keys can leave it empty.
+constexpr uint64_t kScansOfAPageMax = 2 * kKeysOfAPage;
 constexpr size_t kPreviewLength = 80;
 constexpr size_t kValueLengthShown = size_t{64} << 10;
 
@@ -48,6 +54,26 @@ Json PartitionsJson(const NodeStatuses& answers, const client::KeyspaceInfo& key
                    {"leader", leaders[partition.group_id].second}});
   }
   return all;
+}
+
+// Returns what only the page of one node shows. The lists are empty if it does not answer.
+Json NodeDetailsJson(const NodeStatuses& answers, uint64_t node_id) {
+  Json json = {{"peers", Json::array()}, {"replicas", Json::array()}};
+  const client::NodeStatus* const status = answers.StatusOf(node_id);
+  if (status == nullptr) {
+    return json;
+  }
+  for (const client::PeerView& peer : status->peers) {
+    json["peers"].push_back(
+        {{"id", peer.node_id}, {"alive", peer.alive}, {"relay", peer.relay_node}});
+  }
+  for (const client::ReplicaStatus& replica : answers.replicas.at(node_id).replicas) {
+    json["replicas"].push_back({{"keyspace", replica.keyspace},
+                                {"partition", replica.partition},
+                                {"leads", replica.role == client::ReplicaRole::kLeader},
+                                {"fault", replica.fault}});
+  }
+  return json;
 }
 
 Json ConsoleStatusJson(const NodeStatuses& answers, const NodeStatuses& before) {
@@ -73,10 +99,18 @@ Json ConsoleStatusJson(const NodeStatuses& answers, const NodeStatuses& before) 
   }
   json["tasks"] = Json::array();
   for (const client::ClusterTask& task : answers.tasks) {
-    json["tasks"].push_back(
-        {{"text", TaskProgress(task)}, {"waits_for", task.waits_for}, {"stuck", task.stuck}});
+    const bool waits = WaitsToReplace(task, answers.tasks);
+    const std::string progress = task.unit.empty() ? TaskName(task) : TaskProgress(task);
+    json["tasks"].push_back({{"text", waits ? AbsenceText(task) : progress},
+                             {"waits", waits},
+                             {"waits_for", task.waits_for},
+                             {"stuck", task.stuck}});
   }
   return json;
+}
+
+bool IsUnavailable(const NodeStatuses& answers) {
+  return HealthOf(FindingsOf(answers)) == Health::kUnavailable;
 }
 
 // Keeps the last two rounds of questions to all nodes, for rates and so that tabs can share them.
@@ -92,6 +126,11 @@ class ClusterPoller {
       ClusterLink link = LinkOf(context);
       auto answers = std::make_shared<NodeStatuses>();
       result_ = AskForHealth(link, answers.get());
+      // While balancing hands a partition over, no node says that it leads. That is no outage.
+      if (result_.ok() && IsUnavailable(*answers) && !IsUnavailable(*rounds_.first)) {
+        std::this_thread::sleep_for(kLeaderHandoverTime);
+        result_ = AskForHealth(link, answers.get());
+      }
       if (result_.ok()) {
         rounds_ = Rounds(std::move(answers), rounds_.first);
       }
@@ -118,17 +157,73 @@ Json AnswerCluster(Context& context, ClusterPoller* poller, const Json& request)
   const client::KeyspaceInfo* const chosen =
       FindKeyspace(answers.state, request.value("keyspace", ""));
   json["partitions"] = chosen == nullptr ? Json::array() : PartitionsJson(answers, *chosen);
-  kv::v1::GetLoadRequest load;
+  json["node"] = NodeDetailsJson(answers, request.value("node", uint64_t{0}));
+  const auto load_of = [&](const std::string& keyspace) {
+    kv::v1::GetLoadRequest load;
+    load.set_keyspace(keyspace);
+    load.set_totals_only(keyspace.empty());
+    return LoadJson(AskLoad(context, context.Connect(), NodesThatAnswer(answers), load),
+                    kConsoleTopRows, /*base64=*/true);
+  };
   const bool is_detailed = chosen != nullptr && request.value("details", false);
-  load.set_keyspace(is_detailed ? chosen->name : "");
-  load.set_totals_only(!is_detailed);
-  json["load"] = LoadJson(AskLoad(context, context.Connect(), NodesThatAnswer(answers), load),
-                          kConsoleTopRows, /*base64=*/true);
+  const Json totals = load_of("");  // the charts of the other views go on
+  json["totals"] = totals["keyspaces"];
+  json["load"] = is_detailed ? load_of(chosen->name) : totals;
   for (Json& row : json["load"]["keys"]) {
     row["key"] = Printable(FromBase64(row["key_b64"].get<std::string>()).value_or(""));
   }
   json["settings_form"] = is_detailed ? SettingsForm(client::TargetPolicy(*chosen)) : Json::array();
   return json;
+}
+
+// Sums the most advanced replica of each partition. The nodes limit what they read for this.
+Json KeyspaceSizeJson(const client::KeyspaceInfo& keyspace,
+                      const std::vector<client::ListReplicasResult>& answers) {
+  std::map<uint32_t, std::tuple<uint64_t, uint64_t, uint64_t, bool>> best;
+  for (const client::ListReplicasResult& answer : answers) {
+    for (const client::ReplicaStatus& replica : answer.replicas) {
+      if (replica.size && replica.keyspace == keyspace.name) {
+        const auto [keys, bytes, exact] = *replica.size;
+        const uint64_t applied =
+            replica.role == client::ReplicaRole::kOwner ? 0 : replica.applied_index;
+        best[replica.partition] = std::max(best[replica.partition], {applied, keys, bytes, exact});
+      }
+    }
+  }
+  client::ReplicaSize sum{.exact = true};
+  for (const auto& [partition, size] : best) {
+    const auto [applied, keys, bytes, exact] = size;
+    sum = {.keys = sum.keys + keys, .bytes = sum.bytes + bytes, .exact = sum.exact && exact};
+  }
+  return {{"name", keyspace.name},
+          {"keys", sum.keys},
+          {"bytes", sum.bytes},
+          {"exact", sum.exact},
+          {"whole", best.size() >= keyspace.partitions.size()}};
+}
+
+Json AnswerSizes(Context& context, const Json& request) {
+  const std::string name = request.at("keyspace");
+  ClusterLink link = LinkOf(context);
+  NodeStatuses answers;
+  if (const client::Result asked = AskNodes(link, &answers); !asked.ok()) {
+    return ErrorJson(asked);
+  }
+  const std::vector<client::Node> nodes = NodesThatAnswer(answers);
+  const auto sizes = FanOut<client::ListReplicasResult>(nodes.size(), [&](size_t i, auto done) {
+    context.Connect()->ReplicaSizesAsync(nodes[i].address, name, context.admin_options(),
+                                         std::move(done));
+  });
+  if (!sizes.empty() && std::ranges::none_of(sizes, &client::Result::ok)) {
+    return ErrorJson(sizes.front());
+  }
+  Json all = Json::array();
+  for (const client::KeyspaceInfo& keyspace : answers.VisibleKeyspaces()) {
+    if (name.empty() || keyspace.name == name) {
+      all.push_back(KeyspaceSizeJson(keyspace, sizes));
+    }
+  }
+  return {{"keyspaces", std::move(all)}};
 }
 
 Json AnswerTuning(Context& context, const Json& request) {
@@ -154,9 +249,14 @@ Json AnswerTuning(Context& context, const Json& request) {
 
 // Returns the beginning of a value, as text or else with escapes.
 Json ShownValue(const std::string& value, size_t length) {
-  return {{"text", IsUtf8(value) ? Cut(value, length)
-                                 : Printable(value.substr(0, length / 4)) +
-                                       (value.size() > length / 4 ? "…" : "")},
+  const bool is_text = IsUtf8(value);
+  const std::string text = is_text ? Cut(value, length) : Printable(value.substr(0, length / 4));
+  const bool is_cut = is_text ? text != value : value.size() > length / 4;
+  return {{"text", is_cut && !is_text ? text + "…" : text},
+          {"binary", !is_text},
+          {"cut", is_cut},
+          // The page cannot tell this from the beginning alone.
+          {"cut_json", is_cut && length == kValueLengthShown && Json::accept(value)},
           {"size", BytesText(value.size())}};
 }
 
@@ -174,19 +274,25 @@ Json EntryJson(const std::string& key, const auto& entry, size_t length) {
 }
 
 Json AnswerScan(Context& context, const Json& request) {
-  const auto token = FromBase64(request.value("page_token", ""));
-  const client::ScanPage page =
-      context.Connect()
-          ->UncheckedKeyspace(request.at("keyspace").get<std::string>())
-          .Scan({.prefix = request.value("prefix", "")}, {.timeout = context.options().timeout,
-                                                          .limit = kKeysOfAPage,
-                                                          .page_token = token.value_or("?")});
-  if (!page.ok()) {
-    return ErrorJson(page);
-  }
+  const client::Keyspace keyspace =
+      context.Connect()->UncheckedKeyspace(request.at("keyspace").get<std::string>());
+  client::ScanPage page;
+  page.next_page_token = FromBase64(request.value("page_token", "")).value_or("?");
   Json entries = Json::array();
-  for (const client::ScanEntry& entry : page.entries) {
-    entries.push_back(EntryJson(entry.key, entry, kPreviewLength));
+  for (uint64_t scans = 0; scans < kScansOfAPageMax && entries.size() < kKeysOfAPage; ++scans) {
+    page = keyspace.Scan({.prefix = request.value("prefix", "")},
+                         {.timeout = context.options().timeout,
+                          .limit = kKeysOfAPage - entries.size(),
+                          .page_token = page.next_page_token});
+    if (!page.ok()) {
+      return ErrorJson(page);
+    }
+    for (const client::ScanEntry& entry : page.entries) {
+      entries.push_back(EntryJson(entry.key, entry, kPreviewLength));
+    }
+    if (page.next_page_token.empty()) {
+      break;
+    }
   }
   return {{"entries", std::move(entries)},
           {"next_page_token", ToBase64(page.next_page_token)},
@@ -217,6 +323,7 @@ ConsoleCalls ConsoleCallsOf(Context* context) {
              return AnswerCluster(*context, poller.get(), request);
            }},
           {"tuning", with_context(AnswerTuning)},
+          {"sizes", with_context(AnswerSizes)},
           {"scan", with_context(AnswerScan)},
           {"get", with_context(AnswerGet)},
           {"alter", with_context(AnswerAlter)}};

@@ -1,10 +1,12 @@
 #include "tools/kvctl/demo/lab.h"
 
+#include <algorithm>
 #include <chrono>
 #include <csignal>
 #include <utility>
 
 #include "fmt/format.h"
+#include "tools/kvctl/admin/meta_call.h"
 #include "tools/kvctl/console/console_calls.h"
 
 namespace quorate::kvctl {
@@ -12,6 +14,10 @@ namespace {
 
 constexpr size_t kLabZones = 3;
 constexpr std::chrono::seconds kLabCreateTime(60);
+
+std::string LabZoneOf(size_t number) {
+  return fmt::format("zone-{:c}", 'a' + static_cast<int>(number % kLabZones));
+}
 
 // Returns a keyspace of each class: PC/EC, PC/EL, PA/EC and PA/EL.
 std::vector<std::pair<std::string, client::Policy>> LabKeyspaces() {
@@ -33,8 +39,7 @@ absl::Status Lab::AddNode() {
     return absl::InternalError("this machine has too few free ports on 127.0.0.1");
   }
   const size_t number = cluster_->nodes().size();
-  std::vector<std::string> flags = {
-      "--zone", fmt::format("zone-{:c}", 'a' + static_cast<int>(number % kLabZones))};
+  std::vector<std::string> flags = {"--zone", LabZoneOf(number)};
   std::vector<std::string> seeds;  // a node sends heartbeats to these too, so they must be relayed
   for (size_t other = 0; other < kDemoNodesMax; ++other) {
     const std::string address = links_.AddressOf(number, other);
@@ -60,6 +65,13 @@ absl::Status Lab::Open(GlobalOptions options, uint16_t port) {
   if (!load.ok() || context_->Connect(Use::kOwnWaits) == nullptr) {
     return absl::InternalError("cannot connect to the nodes");
   }
+  // The experiments rely on a replica in each zone, and repair would empty a zone that is cut off.
+  kv::v1::ChangeSettingsRequest no_repair;
+  no_repair.mutable_settings()->set_replace_after_ms(0);
+  if (const auto set = CallMetaLeader(load->get(), no_repair, {.timeout = kLabCreateTime});
+      !set.ok()) {
+    return set.status;
+  }
   std::vector<std::string> names;
   for (const auto& [name, policy] : LabKeyspaces()) {
     if (const auto created = (*load)->CreateKeyspace(name, policy, {.timeout = kLabCreateTime});
@@ -71,9 +83,11 @@ absl::Status Lab::Open(GlobalOptions options, uint16_t port) {
   clients_ = std::make_unique<LabClients>(*std::move(load), std::move(names));
   ConsoleCalls calls = ConsoleCallsOf(context_.get());
   calls["lab"] = [this](const Json& request) { return Answer(request); };
-  calls["cluster"] = [answer = calls["cluster"]](const Json& request) {
+  calls["cluster"] = [this, answer = calls["cluster"]](const Json& request) {
     Json json = answer(request);
+    BeginExperimentIfHealed(json.value("nodes", Json::array()));
     json["has_lab"] = true;
+    json["lab"] = Answer(Json::object());
     return json;
   };
   auto server = ConsoleServer::Start(port, std::move(calls));
@@ -112,7 +126,37 @@ void Lab::Tick() {
   }
 }
 
-absl::Status Lab::Act(const std::string& action, size_t node) {
+void Lab::Heal() {
+  for (size_t i = 0; i < nodes_.size(); ++i) {
+    if (!nodes_[i].wanted || links_.node(i).cut_off || links_.node(i).slow) {
+      changed_ = std::chrono::steady_clock::now();
+    }
+    nodes_[i].wanted = true;
+    links_.node(i).cut_off = false;
+    links_.node(i).slow = false;
+  }
+}
+
+void Lab::BeginExperimentIfHealed(const Json& nodes) {
+  const auto ready = std::count_if(nodes.begin(), nodes.end(), [](const Json& node) {
+    return node.value("ready", false) && node.at("unheard").empty();
+  });
+  const MutexLock lock(&mutex_);
+  if (experiment_.begun || std::cmp_less(ready, nodes_.size()) ||
+      std::chrono::steady_clock::now() - changed_ < LabClients::kReportTime ||
+      !clients_->AreAllServed()) {
+    return;
+  }
+  experiment_.begun = true;
+  for (const size_t id : experiment_.nodes) {
+    if (const absl::Status status = ActOnNode(experiment_.fault, id); !status.ok()) {
+      trouble_ = std::string(status.message());
+    }
+  }
+}
+
+absl::Status Lab::Act(const Json& request) {
+  const std::string action = request.at("action");
   const auto state =
       action == "add" ? context_->Connect()->GetClusterState() : client::ClusterStateResult();
   const MutexLock lock(&mutex_);
@@ -126,14 +170,28 @@ absl::Status Lab::Act(const std::string& action, size_t node) {
     }
     nodes_.emplace_back();
   } else if (action == "heal") {
-    for (size_t i = 0; i < nodes_.size(); ++i) {
-      nodes_[i].wanted = true;
-      links_.node(i).cut_off = false;
-      links_.node(i).slow = false;
-    }
-  } else if (node >= nodes_.size()) {
+    Heal();
+  } else if (action == "experiment") {
+    experiment_ = {.name = request.at("name"),
+                   .fault = request.at("fault"),
+                   .nodes = request.at("nodes").get<std::vector<size_t>>()};
+    Heal();
+    return absl::OkStatus();
+  } else if (absl::Status status = ActOnNode(action, request.value("node", size_t{0}));
+             !status.ok()) {
+    return status;
+  }
+  experiment_ = {};  // its predictions no longer apply
+  return absl::OkStatus();
+}
+
+absl::Status Lab::ActOnNode(const std::string& action, size_t id) {
+  const size_t node = id - 1;
+  if (node >= nodes_.size()) {
     return absl::InvalidArgumentError("the lab has no such node");
-  } else if (action == "cut" || action == "reconnect") {
+  }
+  changed_ = std::chrono::steady_clock::now();
+  if (action == "cut" || action == "reconnect") {
     links_.node(node).cut_off = action == "cut";
   } else if (action == "slow" || action == "fast") {
     links_.node(node).slow = action == "slow";
@@ -147,8 +205,7 @@ absl::Status Lab::Act(const std::string& action, size_t node) {
 
 Json Lab::Answer(const Json& request) {
   if (request.contains("action")) {
-    if (const absl::Status status = Act(request["action"], request.value("node", size_t{0}) - 1);
-        !status.ok()) {
+    if (const absl::Status status = Act(request); !status.ok()) {
       return ErrorJson("refused", std::string(status.message()));
     }
   }
@@ -156,6 +213,7 @@ Json Lab::Answer(const Json& request) {
   Json nodes = Json::array();
   for (size_t i = 0; i < nodes_.size(); ++i) {
     Json& node = nodes.emplace_back(Json{{"id", i + 1},
+                                         {"zone", LabZoneOf(i)},
                                          {"killed", !nodes_[i].wanted},
                                          {"cut_off", links_.node(i).cut_off.load()},
                                          {"slow", links_.node(i).slow.load()}});
@@ -166,6 +224,9 @@ Json Lab::Answer(const Json& request) {
   return {{"keyspaces", clients_->keyspaces()},
           {"nodes", std::move(nodes)},
           {"delay_ms", PeerLinks::kSlowDelay.count()},
+          {"experiment", experiment_.name},
+          {"begun", experiment_.begun},
+          {"settled", std::chrono::steady_clock::now() - changed_ > LabClients::kReportTime},
           {"trouble", trouble_}};
 }
 

@@ -41,10 +41,22 @@ class Lab {
     bool wanted = true;
     bool killed = false;  // its present process was sent SIGKILL
   };
+  // The page defines the experiments. Each begins on a healed cluster, whatever ran before.
+  struct Experiment {
+    std::string name{};  // empty: there is none
+    std::string fault{};
+    std::vector<size_t> nodes{};  // their ids
+    bool begun = false;
+  };
 
   // These run on the console's threads.
   Json Answer(const Json& request);
-  [[nodiscard]] absl::Status Act(const std::string& action, size_t node);
+  [[nodiscard]] absl::Status Act(const Json& request);
+  [[nodiscard]] absl::Status ActOnNode(const std::string& action, size_t id)
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void Heal() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  // `nodes` are those of the console's call `cluster`.
+  void BeginExperimentIfHealed(const Json& nodes);
 
   DemoCluster* const cluster_;
   PeerLinks links_;
@@ -52,6 +64,9 @@ class Lab {
   // It has one more than the cluster while a node waits to be added.
   std::vector<NodeState> nodes_ ABSL_GUARDED_BY(mutex_);
   std::string trouble_ ABSL_GUARDED_BY(mutex_);
+  Experiment experiment_ ABSL_GUARDED_BY(mutex_);
+  // When a fault last began or ended.
+  std::chrono::steady_clock::time_point changed_ ABSL_GUARDED_BY(mutex_);
   std::unique_ptr<Context> context_;
   std::unique_ptr<LabClients> clients_;
   std::unique_ptr<ConsoleServer> server_;  // last, since its calls use the others

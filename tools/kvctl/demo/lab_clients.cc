@@ -5,6 +5,7 @@
 
 #include "client/src/admin/admin_call.h"
 #include "fmt/format.h"
+#include "tools/kvctl/demo/peer_links.h"
 #include "tools/kvctl/measure/distribution.h"
 
 namespace quorate::kvctl {
@@ -16,7 +17,6 @@ constexpr uint32_t kLabTimeoutMs = 1000;
 // The node must have the time to say why it has failed.
 constexpr client::AdminOptions kLabOptions{.timeout =
                                                std::chrono::milliseconds(kLabTimeoutMs + 500)};
-constexpr std::chrono::seconds kLabReportTime(3);
 // This limits the staleness that can be shown to about half an hour.
 constexpr size_t kAcknowledgedMax = 4096;
 
@@ -47,7 +47,7 @@ void LabClients::Stream::End(bool ok, double stale_ms) {
   const Time now = std::chrono::steady_clock::now();
   open = false;
   answers.push_back({now, ok, MillisecondsOf(now - begun), stale_ms});
-  std::erase_if(answers, [now](const Answer& each) { return now - each.when > kLabReportTime; });
+  std::erase_if(answers, [now](const Answer& each) { return now - each.when > kReportTime; });
 }
 
 Json LabClients::Stream::Report() const {
@@ -62,6 +62,7 @@ Json LabClients::Stream::Report() const {
   return {{"done", latencies.size()},
           {"failed", answers.size() - latencies.size()},
           {"latency_ms", latencies.Percentile(0.5)},
+          {"slow_share", latencies.FractionAbove(MillisecondsOf(2 * PeerLinks::kSlowDelay))},
           {"stale_ms", stale_ms}};
 }
 
@@ -118,6 +119,16 @@ void LabClients::Read(const Place& place, const std::string& address, size_t wri
                                     ? 0
                                     : std::max(0.0, MillisecondsOf(reads.begun - missed->second)));
                     });
+}
+
+bool LabClients::AreAllServed() {
+  const auto served = [](const Stream& each) {
+    return !each.answers.empty() && each.answers.back().ok;
+  };
+  const MutexLock lock(&mutex_);
+  return std::ranges::all_of(streams_, [&served](const auto& each) {
+    return served(each.second.reads) && served(each.second.writes);
+  });
 }
 
 Json LabClients::Report(const std::string& keyspace, size_t node) {

@@ -23,6 +23,9 @@ namespace quorate::kvctl {
 // read from outside, by the writes that were acknowledged before the read began. Thread-safe.
 class LabClients {
  public:
+  // A report covers this much of the past.
+  static constexpr std::chrono::seconds kReportTime{3};
+
   LabClients(std::unique_ptr<client::Client> client, std::vector<std::string> keyspaces)
       : keyspaces_(std::move(keyspaces)), client_(std::move(client)) {}
 
@@ -30,6 +33,8 @@ class LabClients {
   void Send(const std::vector<std::string>& addresses);
   // Returns what one node's client has seen of a keyspace in the last seconds.
   [[nodiscard]] Json Report(const std::string& keyspace, size_t node);
+  // Returns whether the last read and the last write of every client have succeeded.
+  [[nodiscard]] bool AreAllServed();
   [[nodiscard]] const std::vector<std::string>& keyspaces() const { return keyspaces_; }
 
  private:

@@ -1,5 +1,7 @@
 // Calls kvctl, which asks the cluster.
 
+const HIDDEN_PAUSE_MS = 500;
+
 /**
  * Fails with an Error that has kvctl's message.
  * @template {keyof Answers} Name
@@ -38,10 +40,11 @@ export function repeat(pauseMs, signal, step) {
   (async () => {
     while (!signal.aborted) {
       hurried = false;
-      if (!document.hidden) await step();
+      const { hidden } = document;
+      if (!hidden) await step();
       await new Promise((resolve) => {
         wake = () => resolve(null);
-        setTimeout(wake, hurried ? 0 : pauseMs);
+        setTimeout(wake, hurried ? 0 : hidden ? HIDDEN_PAUSE_MS : pauseMs);
       });
     }
   })();

@@ -2,6 +2,8 @@
 import { h } from "./dom.js";
 
 const HISTORY_MS = 120_000;
+// No line is drawn across a longer time without samples, as when the tab was hidden.
+const GAP_MS = 15_000;
 
 /** @type {(name: string) => string} */
 export const colour = (name) => getComputedStyle(document.documentElement).getPropertyValue(`--${name}`).trim();
@@ -50,29 +52,49 @@ export const line = (label, data, shade) => ({
 });
 
 /**
- * Shows the last two minutes of some series. `add` takes their present values by name.
- * @type {(label: string, signal: AbortSignal, format: (value: number) => string, axis?: object) =>
- *   { element: Element, add(values: [string, number | null][]): void }}
+ * The samples of the last two minutes. It outlives the views, whose charts listen to it.
+ * @template Sample
  */
-export function timeChart(label, signal, format, axis = {}) {
+export class Past extends EventTarget {
+  /** @type {{ when: number, sample?: Sample }[]} */
+  moments = [];
+
+  /** @param {Sample} sample */
+  add(sample) {
+    const now = performance.now();
+    this.moments = this.moments.filter(({ when }) => now - when < HISTORY_MS);
+    if (now - (this.moments.at(-1)?.when ?? now) > GAP_MS) this.moments.push({ when: now });
+    this.moments.push({ when: now, sample });
+    this.dispatchEvent(new Event("sample"));
+  }
+}
+
+/**
+ * Draws `past` until `signal` aborts. `seriesOf` picks a sample's values, by the names of their lines.
+ * @type {<Sample>(label: string, signal: AbortSignal, past: Past<Sample>, format: (value: number) => string,
+ *   seriesOf: (sample: Sample) => [string, number | null | undefined][], axis?: object) => Element}
+ */
+export function timeChart(label, signal, past, format, seriesOf, axis = {}) {
   const { element, draw } = chart(label, signal);
-  /** @type {{ when: number, values: Map<string, number | null> }[]} */
-  let history = [];
-  return {
-    element,
-    add(values) {
-      const now = performance.now();
-      history = [...history.filter(({ when }) => now - when < HISTORY_MS), { when: now, values: new Map(values) }];
-      const points = (/** @type {string} */ name) =>
-        history.map((each) => ({ x: (each.when - now) / 1000, y: each.values.get(name) ?? null }));
-      const ago = (/** @type {number} */ x) => (x === 0 ? "now" : `${-Math.round(x)} s ago`);
-      const span = Math.min(HISTORY_MS / 1000, 30 * Math.ceil((now - (history[0]?.when ?? now) + 1) / 30_000));
-      draw(
-        values.map(([name], i) => line(name, points(name), colour(`series-${i}`))),
-        { min: -span, max: 0, grid: { display: false }, ticks: { stepSize: span / 3, callback: ago } },
-        { min: 0, ticks: { maxTicksLimit: 5, callback: format }, ...axis },
-        { tooltip: { callbacks: { label: (/** @type {{ parsed: { y: number } }} */ at) => format(at.parsed.y) } } },
-      );
-    },
-  };
+  function show() {
+    const now = performance.now();
+    const history = past.moments.map(({ when, sample }) => ({
+      x: (when - now) / 1000,
+      values: new Map(sample ? seriesOf(sample) : []),
+    }));
+    const points = (/** @type {string} */ name) => history.map(({ x, values }) => ({ x, y: values.get(name) ?? null }));
+    const ago = (/** @type {number} */ x) => (x === 0 ? "now" : `${-Math.round(x)} s ago`);
+    const span = Math.min(HISTORY_MS / 1000, 30 * (1 + Math.floor(-(history[0]?.x ?? 0) / 30)));
+    draw(
+      [...(history.at(-1)?.values.keys() ?? [])].map((name, i) =>
+        line(name, points(name), colour(`series-${name === "failed" ? 2 : i}`)),
+      ),
+      { min: -span, max: 0, grid: { display: false }, ticks: { stepSize: span / 3, callback: ago } },
+      { min: 0, ticks: { maxTicksLimit: 5, callback: (/** @type {number} */ y) => format(y) }, ...axis },
+      { tooltip: { callbacks: { label: (/** @type {{ parsed: { y: number } }} */ at) => format(at.parsed.y) } } },
+    );
+  }
+  past.addEventListener("sample", show, { signal });
+  queueMicrotask(show); // by then it is on the page
+  return element;
 }

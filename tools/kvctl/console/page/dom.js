@@ -23,7 +23,7 @@ export function h(tag, attributes = {}, ...content) {
     if (typeof value === "function") Object.assign(element, { [name]: value });
     else if (value !== false) element.setAttribute(name, value === true ? "" : String(value));
   }
-  element.append(...nodesOf(content));
+  for (const node of nodesOf(content)) element.append(node);
   return element;
 }
 
@@ -63,8 +63,13 @@ export const note = (text) => h("p", { class: "note" }, text);
 export const badge = (text, kind = "") => h("span", { class: `badge ${kind}` }, text);
 /** @type {(text: Content, onclick: () => void) => Element} */
 export const button = (text, onclick) => h("button", { type: "button", onclick }, text);
-/** @type {(view: string, keyspace: string, text?: string) => Element} */
-export const link = (view, keyspace, text = keyspace) => h("a", { href: `#/${view}/${keyspace}` }, text);
+/** @type {(view: string, name: string | number, text?: Content) => Element} */
+export const link = (view, name, text = name) => h("a", { href: `#/${view}/${name}` }, text);
+/**
+ * The messages of nodes and of kvctl put commands between backticks.
+ * @type {(message: string) => Content}
+ */
+export const prose = (message) => message.split(/`([^`]+)`/).map((part, i) => (i % 2 ? h("code", {}, part) : part));
 /** @type {(facts: [string, Content][]) => Element} */
 export const factList = (facts) =>
   h(
@@ -102,6 +107,8 @@ export const number = (value, digits = 2) =>
 /** @type {(ms: number | null | undefined, otherwise?: string) => string} */
 export const time = (ms, otherwise = "–") =>
   ms == null ? otherwise : ms < 1000 ? `${number(ms)} ms` : `${number(ms / 1000)} s`;
+/** @type {(count: number, noun: string) => string} */
+export const counted = (count, noun) => `${number(count)} ${noun}${count === 1 ? "" : "s"}`;
 /** @type {(fraction: number) => string} */
 export const percent = (fraction) => `${number(100 * fraction, 3)} %`;
 /** @type {(count: number) => string} */

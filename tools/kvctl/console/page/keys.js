@@ -1,50 +1,79 @@
 // The key browser. It only reads, and only when asked.
 import { call, messageOf } from "./api.js";
-import { badge, button, card, factList, h, link, note, patch, table, valueIn } from "./dom.js";
+import { badge, button, card, factList, h, link, note, patch, prose, table, valueIn } from "./dom.js";
+import { sizeLine } from "./sizes.js";
+import { formattedJson, keyAddress, keyLink, keyOfPath, visible, visibleKey } from "./text.js";
 
-/** @type {(entry: Answers["get"]) => Content} */
-const details = ({ key, version, ttl, receipt, values }) => [
-  factList([
-    ["Key", h("code", {}, key)],
-    ["Version", h("code", {}, version)],
-    ["Expires in", ttl],
-    ["Receipt", receipt],
-  ]),
-  values.map(({ text, size }, i) => [
-    h("h3", {}, values.length > 1 ? `Sibling ${i + 1} of ${values.length}` : "Value", h("small", {}, size)),
-    h("pre", { tabindex: 0 }, text),
-  ]),
-];
+/** @type {(value: Value, title: string) => Content} */
+function valueBlock(value, title) {
+  const json = formattedJson(value);
+  const block = h("pre", { tabindex: 0 });
+  let isFormatted = false;
+  const toggle = button("Format JSON", () => format(!isFormatted));
+  function format(/** @type {boolean} */ on) {
+    isFormatted = on;
+    toggle.setAttribute("aria-pressed", String(on));
+    block.replaceChildren(h("code", {}, on ? visible(json, "json") : visible(value.text, "value")));
+    block.normalize();
+  }
+  format(json !== "");
+  const remarks = [value.size, value.binary && ", not text", value.cut && "; only the beginning is shown"];
+  return [h("h3", {}, title, h("small", {}, remarks), json && toggle), block];
+}
 
-/** @type {(name: string) => View} */
-export function keys(keyspace) {
-  const [list, one] = [h("div"), h("div", { "aria-live": "polite" }, note("Choose a key to read it."))];
+/** @type {(error: unknown) => Element} */
+const failure = (error) => h("p", { class: "error" }, prose(messageOf(error)));
+
+/** @type {(keyspace: string, key: string) => Promise<Content>} */
+async function record(keyspace, key) {
+  /** @type {[string, Content]} */
+  const named = ["Key", h("code", {}, visibleKey(key))];
+  try {
+    const { version, ttl, receipt, values } = await call("get", { keyspace, key_b64: btoa(key) });
+    const href = location.origin + location.pathname + keyAddress(keyspace, key);
+    return [
+      factList([
+        named,
+        ["Link", h("a", { href, class: "clipped" }, href)],
+        ["Version", h("code", {}, version)],
+        ["Expires in", ttl],
+        ["Receipt", receipt],
+      ]),
+      values.map((value, i) => valueBlock(value, values.length > 1 ? `Sibling ${i + 1} of ${values.length}` : "Value")),
+    ];
+  } catch (error) {
+    return [factList([named]), failure(error)];
+  }
+}
+
+/** @type {(name: string, signal: AbortSignal) => View} */
+export function keys(keyspace, signal) {
+  // A link to the key that is shown changes no address, but should read it again.
+  const onclick = (/** @type {Event} */ { target }) => {
+    if (target instanceof Element && target.closest("a")?.hash === location.hash)
+      dispatchEvent(new Event("hashchange"));
+  };
+  const [list, one] = [h("div", { onclick }), h("div", { "aria-live": "polite" })];
   const prefix = h("input", { type: "search", placeholder: "Prefix", "aria-label": "Prefix of the keys" });
-  const failure = (/** @type {unknown} */ error) => h("p", { class: "error" }, messageOf(error));
   // A slow answer must not replace that of a later request.
   const latest = new Map();
   /** @type {(target: Element, coming: Promise<Content>) => Promise<void>} */
   async function show(target, coming) {
     latest.set(target, coming);
     const content = await coming.catch(failure);
-    if (latest.get(target) === coming) patch(target, content);
+    if (latest.get(target) !== coming) return;
+    if (target === one) one.replaceChildren(); // its buttons hold on to their own elements
+    patch(target, content);
   }
 
   /** @type {(entry: Entry) => Content[]} */
-  const row = ({ key, key_b64, ttl, values }) => [
-    h(
-      "button",
-      {
-        type: "button",
-        class: "key clipped",
-        onclick: () => show(one, call("get", { keyspace, key_b64 }).then(details)),
-      },
-      key,
-    ),
+  const row = ({ key_b64, ttl, values }) => [
+    keyLink(keyspace, atob(key_b64)),
     [
       values.length > 1 && badge(`${values.length} siblings`, "degraded"),
-      h("code", { class: "clipped" }, values[0]?.text),
+      h("code", { class: "clipped" }, visible(values[0]?.text ?? "", "value")),
     ],
+    values[0]?.size,
     ttl,
   ];
 
@@ -56,7 +85,7 @@ export function keys(keyspace) {
       page_token: tokens.at(-1) ?? "",
     });
     return [
-      table(["Key", "Value", "Expires in"], entries.map(row), "No key is here."),
+      table(["Key", "Value", ">Size", "Expires in"], entries.map(row), "No key is here."),
       h(
         "div",
         { class: "actions" },
@@ -73,8 +102,9 @@ export function keys(keyspace) {
   };
   show(list, page("", []));
   return {
+    title: keyspace,
     content: [
-      h("h1", {}, link("keyspace", keyspace), "keys"),
+      h("div", {}, h("h1", {}, link("keyspace", keyspace), "keys"), sizeLine(keyspace, signal)),
       h(
         "div",
         { class: "columns browser" },
@@ -82,5 +112,9 @@ export function keys(keyspace) {
         card("Record", one),
       ),
     ],
+    async open(path) {
+      await show(one, path ? record(keyspace, keyOfPath(path)) : Promise.resolve(note("Choose a key to read it.")));
+      if (path) one.scrollIntoView({ block: "nearest" });
+    },
   };
 }

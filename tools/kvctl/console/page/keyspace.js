@@ -1,9 +1,26 @@
 // One keyspace: its guarantees, its hot keys, latency against staleness, and its settings.
 import { call, messageOf, repeat } from "./api.js";
 import { chart, colour, line } from "./charts.js";
-import { badge, button, card, factList, h, link, note, number, patch, percent, table, time, valueIn } from "./dom.js";
+import {
+  badge,
+  button,
+  card,
+  factList,
+  h,
+  link,
+  note,
+  number,
+  patch,
+  percent,
+  prose,
+  table,
+  time,
+  valueIn,
+} from "./dom.js";
 import { loadCharts } from "./overview.js";
 import { settingsForm } from "./settings.js";
+import { sizeLine } from "./sizes.js";
+import { keyLink, visibleKey } from "./text.js";
 
 const TUNING_PAUSE_MS = 5000;
 
@@ -19,7 +36,13 @@ const choice = (label, choices, chosen, onchange) =>
 function hotKeys({ keyspaces, keys, partitions }) {
   if (keyspaces[0]?.keys_withheld) return note("You may not read this keyspace, so its keys are not shown.");
   const rows = keys.map((each) => [
-    h("code", { class: "clipped", title: each.key }, each.key, each.truncated && "…"),
+    h(
+      "span",
+      { title: each.key },
+      each.truncated
+        ? h("code", { class: "clipped" }, visibleKey(atob(each.key_b64)), "…")
+        : keyLink(each.keyspace, atob(each.key_b64)),
+    ),
     number(each.reads_per_second),
     number(each.writes_per_second),
     [percent(each.share), h("meter", { value: each.share, "aria-hidden": "true" })],
@@ -126,6 +149,7 @@ function tradeOff(keyspace, signal, preview) {
   const scatter = chart("Latency against staleness; the table below has the figures", signal);
   const plots = h("div", { class: "columns" }, curve.element, scatter.element);
   const again = () => hurry();
+  matchMedia("(prefers-color-scheme: dark)").addEventListener("change", again, { signal });
   const window = choice(
     "Window",
     [
@@ -162,7 +186,7 @@ function tradeOff(keyspace, signal, preview) {
       drawCurve(curve, staleness);
       drawCandidates(scatter, tuning.settings);
     } catch (error) {
-      patch(summary, h("p", { class: "error" }, messageOf(error)));
+      patch(summary, h("p", { class: "error" }, prose(messageOf(error))));
     }
   });
   return card(
@@ -176,11 +200,12 @@ function tradeOff(keyspace, signal, preview) {
 /** @type {(name: string, signal: AbortSignal, refresh: () => void) => View} */
 export function keyspace(name, signal, refresh) {
   const [title, guarantees, keys] = [h("h1", {}, name), h("div"), h("div")];
-  const [rates, latencies, addLoad] = loadCharts(signal);
+  const [rates, latencies] = loadCharts(signal, name);
   const form = settingsForm(name, refresh);
   return {
+    title: name,
     content: [
-      title,
+      h("div", {}, title, sizeLine(name, signal)),
       h(
         "div",
         { class: "columns" },
@@ -209,7 +234,6 @@ export function keyspace(name, signal, refresh) {
         ]),
       );
       patch(keys, hotKeys(cluster.load));
-      addLoad(cluster.load.keyspaces);
       form.update(cluster.settings_form);
     },
   };

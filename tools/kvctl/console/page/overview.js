@@ -1,7 +1,23 @@
 // The first page: health, the ring, tasks, rates, keyspaces and nodes.
-import { timeChart } from "./charts.js";
-import { badge, bytes, card, h, link, note, number, patch, table, time, valueIn } from "./dom.js";
+import { Past, timeChart } from "./charts.js";
+import { badge, bytes, card, h, link, note, number, patch, prose, table, time, valueIn } from "./dom.js";
 import { nodeColour, ring } from "./ring.js";
+import { qualified, watchSizes } from "./sizes.js";
+
+/** @type {Past<{ totals: KeyspaceLoad[], nodes: Map<number, ClusterNode> }>} */
+export const pastLoad = new Past();
+
+/** @type {(node: ClusterNode) => Element} */
+export const nodeState = ({ state, ready, alive }) =>
+  badge(state, ready ? "healthy" : alive ? "degraded" : "unavailable");
+
+/** @type {(findings: Cluster["findings"]) => Content} */
+export function findingsCard(findings) {
+  const items = findings.map(({ health, message }) =>
+    h("li", {}, health === "healthy" ? badge("note") : badge(health, health), h("span", {}, prose(message))),
+  );
+  return items.length > 0 && card("Health", h("ul", { class: "list scroll" }, items));
+}
 
 /** @type {<T>(items: T[], valueOfItem: (item: T) => number) => number} */
 const sum = (items, valueOfItem) => items.reduce((total, item) => total + valueOfItem(item), 0);
@@ -35,22 +51,23 @@ function taskList({ tasks, keyspaces }) {
   const backups = keyspaces.filter((each) => each.backups > 0);
   const items = [
     ...backups.map(({ name }) => h("li", {}, badge("running"), h("span", {}, `backup of ${name}`))),
-    ...tasks.map(({ text, stuck, waits_for }) =>
+    ...tasks.map(({ text, stuck, waits, waits_for }) =>
       h(
         "li",
         {},
-        stuck ? badge("stuck", "unavailable") : badge("open"),
-        h("span", {}, text, waits_for && note(waits_for)),
+        stuck ? badge("stuck", "unavailable") : badge(waits ? "waiting" : "open"),
+        h("span", {}, text, waits_for && note(prose(waits_for))),
       ),
     ),
   ];
   return items.length > 0 ? h("ul", { class: "list scroll" }, items) : note("No move, copy or backup is running.");
 }
 
-/** @type {(cluster: Cluster) => Element} */
-function keyspaceTable({ keyspaces, load }) {
+/** @type {(cluster: Cluster, sizes: Size[]) => Element} */
+function keyspaceTable({ keyspaces, load }, sizes) {
   const rows = keyspaces.map(({ name, pacelc, replication, replicas, partitions }) => {
     const own = load.keyspaces.find((each) => each.keyspace === name);
+    const size = sizes.find((each) => each.name === name);
     const rates = [own?.reads_per_second, own?.writes_per_second, own?.failures_per_second].map((rate) =>
       number(rate ?? 0),
     );
@@ -60,6 +77,8 @@ function keyspaceTable({ keyspaces, load }) {
       badge(pacelc),
       `${replication} × ${replicas}`,
       partitions,
+      size ? qualified(size, number(size.keys)) : "–",
+      size ? qualified(size, bytes(size.bytes)) : "–",
       ...rates,
       ...latencies,
       link("keys", name, "Keys"),
@@ -71,6 +90,8 @@ function keyspaceTable({ keyspaces, load }) {
       "Class",
       "Replication",
       ">Partitions",
+      ">Keys",
+      ">Size",
       ">Reads/s",
       ">Writes/s",
       ">Failed/s",
@@ -99,14 +120,11 @@ function nodeTable(nodes, chosen, choose) {
     const pressed = { "aria-pressed": String(chosen === node.id), title: "Show its replicas on the ring" };
     return [
       h("button", { type: "button", ...pressed, onclick: () => choose(node.id) }, dot, `Node ${node.id}`),
-      h(
-        "span",
-        { title: node.not_ready_reason },
-        badge(node.state, node.ready ? "healthy" : node.alive ? "degraded" : "unavailable"),
-      ),
+      h("span", { title: node.not_ready_reason.replaceAll("`", "") }, nodeState(node)),
       node.address,
       node.zone || "–",
       ...figures.map((figure) => (node.alive ? figure : "–")),
+      link("node", node.id, "Details"),
     ];
   });
   const columns = [
@@ -121,33 +139,33 @@ function nodeTable(nodes, chosen, choose) {
     ">Disk",
     ">Uptime",
     "Version",
+    "More",
   ];
   return table(columns, rows, "No node matches.");
 }
 
 /**
- * Returns the charts of rates and latencies, and the function that adds the present load of some keyspaces.
- * @type {(signal: AbortSignal) => [Element, Element, (loads: KeyspaceLoad[]) => void]}
+ * Returns the charts of rates and latencies, of one keyspace or of all.
+ * @type {(signal: AbortSignal, keyspace?: string) => Element[]}
  */
-export function loadCharts(signal) {
-  const rates = timeChart("Operations a second", signal, (rate) => number(rate));
-  const latencies = timeChart("Latency", signal, (ms) => time(ms));
-  const add = (/** @type {KeyspaceLoad[]} */ loads) => {
-    /** @type {(kind: "read_ms" | "write_ms", which: "p50" | "p99") => number | null} */
-    const highest = (kind, which) => Math.max(0, ...loads.map((each) => each[kind]?.[which] ?? 0)) || null;
-    rates.add([
-      ["reads", sum(loads, (each) => each.reads_per_second)],
-      ["writes", sum(loads, (each) => each.writes_per_second)],
-      ["failed", sum(loads, (each) => each.failures_per_second)],
-    ]);
-    latencies.add([
-      ["read p99", highest("read_ms", "p99")],
-      ["write p99", highest("write_ms", "p99")],
-      ["read p50", highest("read_ms", "p50")],
-      ["write p50", highest("write_ms", "p50")],
-    ]);
-  };
-  return [rates.element, latencies.element, add];
+export function loadCharts(signal, keyspace) {
+  const own = (/** @type {KeyspaceLoad[]} */ totals) =>
+    totals.filter((each) => !keyspace || each.keyspace === keyspace);
+  /** @type {(totals: KeyspaceLoad[], kind: "read_ms" | "write_ms", which: "p50" | "p99") => number | null} */
+  const highest = (totals, kind, which) => Math.max(0, ...own(totals).map((each) => each[kind]?.[which] ?? 0)) || null;
+  return [
+    timeChart("Operations a second", signal, pastLoad, number, ({ totals }) => [
+      ["reads", sum(own(totals), (each) => each.reads_per_second)],
+      ["writes", sum(own(totals), (each) => each.writes_per_second)],
+      ["failed", sum(own(totals), (each) => each.failures_per_second)],
+    ]),
+    timeChart("Latency", signal, pastLoad, time, ({ totals }) => [
+      ["read p99", highest(totals, "read_ms", "p99")],
+      ["write p99", highest(totals, "write_ms", "p99")],
+      ["read p50", highest(totals, "read_ms", "p50")],
+      ["write p50", highest(totals, "write_ms", "p50")],
+    ]),
+  ];
 }
 
 /** @type {(name: string, signal: AbortSignal, refresh: () => void) => View} */
@@ -167,7 +185,13 @@ export function overview(_name, signal, refresh) {
     "aria-label": "Filter the nodes",
     oninput: () => showNodes(),
   });
-  const [rates, latencies, addLoad] = loadCharts(signal);
+  const [rates, latencies] = loadCharts(signal);
+  /** @type {Size[]} */
+  let sizes = [];
+  watchSizes("", signal, (answer) => {
+    sizes = answer;
+    refresh();
+  });
   let chosen = 0;
   let showNodes = () => {};
   const choose = (/** @type {number} */ id) => {
@@ -178,6 +202,7 @@ export function overview(_name, signal, refresh) {
     "Each slice is a partition, with a track for each replica; a leader is outside. Dashed red lines join nodes " +
     "that do not hear each other, and orange marks a move.";
   return {
+    title: "Overview",
     content: [
       h("h1", { class: "unseen" }, "Overview"),
       summary,
@@ -206,14 +231,10 @@ export function overview(_name, signal, refresh) {
       );
       if (cluster.keyspaces.some(({ name }) => name === picked)) Object.assign(picker, { value: picked });
       if (valueIn(picker) !== picked) refresh();
-      const found = cluster.findings.map(({ health, message }) =>
-        h("li", {}, health === "healthy" ? badge("note") : badge(health, health), h("span", {}, message)),
-      );
       patch(summary, tiles(cluster));
-      patch(findings, found.length > 0 && card("Health", h("ul", { class: "list scroll" }, found)));
+      patch(findings, findingsCard(cluster.findings));
       patch(tasks, taskList(cluster));
-      patch(keyspaces, keyspaceTable(cluster));
-      addLoad(cluster.load.keyspaces);
+      patch(keyspaces, keyspaceTable(cluster, sizes));
       showNodes = () => {
         const matching = cluster.nodes.filter(
           ({ id, state, address, zone, removed }) =>

@@ -7,8 +7,11 @@ const NODES = 112;
 // More lines than this would hide the nodes.
 const LINES_MAX = 200;
 
-/** @type {(id: number) => string} */
-export const nodeColour = (id) => `oklch(${id % 2 ? 0.64 : 0.55} 0.12 ${(255 + (id - 1) * 137.5) % 360})`;
+/**
+ * The hues run from green to violet, because red marks faults and orange marks moves.
+ * @type {(id: number) => string}
+ */
+export const nodeColour = (id) => `oklch(${id % 2 ? 0.67 : 0.5} 0.13 ${125 + ((115 + (id - 1) * 62) % 180)})`;
 
 /** @type {(turn: number, radius: number) => [number, number]} */
 const at = (turn, radius) => [radius * Math.sin(2 * Math.PI * turn), -radius * Math.cos(2 * Math.PI * turn)];

@@ -1,6 +1,6 @@
 // The form that changes a keyspace's settings, after a preview and a confirmation.
 import { call, messageOf } from "./api.js";
-import { badge, button, h, note, patch, valueIn } from "./dom.js";
+import { badge, button, h, note, patch, prose, valueIn } from "./dom.js";
 
 /** @type {(setting: Setting) => Element} */
 function field({ name, flag, help, value, choices }) {
@@ -18,7 +18,7 @@ export function settingsForm(keyspace, refresh) {
   let present = [];
   /** @param {unknown} error */
   function say(error) {
-    patch(status, h("span", { class: "error" }, messageOf(error)));
+    patch(status, h("span", { class: "error" }, prose(messageOf(error))));
     status.scrollIntoView({ block: "nearest" });
   }
 

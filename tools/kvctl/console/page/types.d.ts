@@ -18,6 +18,8 @@ interface KeyspaceLoad extends Rates {
 interface ClusterNode {
   id: number;
   address: string;
+  peer_address: string;
+  http_address: string;
   zone: string;
   state: string;
   alive: boolean;
@@ -27,6 +29,11 @@ interface ClusterNode {
   replicas: number;
   leaders: number;
   requests_per_second: number | null;
+  errors_per_second: number | null;
+  clock_offset_ms: number | null;
+  leads_meta: boolean;
+  hints: number;
+  disk_total_bytes: number;
   memory_bytes: number;
   disk_bytes: number;
   disk_free_bytes: number;
@@ -69,15 +76,22 @@ interface Cluster {
   nodes: ClusterNode[];
   keyspaces: Keyspace[];
   partitions: Partition[];
-  tasks: { text: string; waits_for: string; stuck: boolean }[];
+  meta_nodes: number[];
+  node: {
+    peers: { id: number; alive: boolean; relay: number }[];
+    replicas: { keyspace: string; partition: number; leads: boolean; fault: string }[];
+  };
+  totals: KeyspaceLoad[];
+  tasks: { text: string; waits: boolean; waits_for: string; stuck: boolean }[];
   load: {
     silent: number[];
     keyspaces: KeyspaceLoad[];
     partitions: (Rates & { partition: number })[];
-    keys: (Rates & { key: string; truncated: boolean })[];
+    keys: (Rates & { key: string; key_b64: string; truncated: boolean })[];
   };
   settings_form: Setting[];
   has_lab?: boolean;
+  lab?: Answers["lab"];
 }
 interface Latency {
   basis: Basis;
@@ -94,17 +108,32 @@ interface Candidate {
   write: Latency;
   stale: { basis: Basis; probability: number | null; below: boolean };
 }
+interface Size {
+  name: string;
+  keys: number;
+  bytes: number;
+  exact: boolean;
+  whole: boolean;
+}
+interface Value {
+  text: string;
+  size: string;
+  binary: boolean;
+  cut: boolean;
+  cut_json: boolean;
+}
 interface Entry {
-  key: string;
   key_b64: string;
   version: string;
   ttl: string;
-  values: { text: string; size: string }[];
+  values: Value[];
 }
 interface LabStream {
   done: number;
   failed: number;
   latency_ms: number;
+  /** Of those done, the share that took as long as a round trip over a slow link. */
+  slow_share: number;
   stale_ms: number;
 }
 interface LabClient {
@@ -113,6 +142,7 @@ interface LabClient {
 }
 interface LabNode {
   id: number;
+  zone: string;
   killed: boolean;
   cut_off: boolean;
   slow: boolean;
@@ -129,18 +159,44 @@ interface Answers {
     };
     tuning: { advice: string; writes: number; settings: Candidate[] };
   };
+  sizes: { keyspaces: Size[] };
   scan: { entries: Entry[]; next_page_token: string; receipt: string };
   get: Entry & { receipt: string };
   alter: { changed: boolean; gained: string[]; lost: string[]; pacelc: string; from: string };
-  lab: { keyspaces: string[]; nodes: LabNode[]; delay_ms: number; trouble: string };
+  lab: {
+    keyspaces: string[];
+    nodes: LabNode[];
+    delay_ms: number;
+    trouble: string;
+    experiment: string;
+    begun: boolean;
+    settled: boolean;
+  };
 }
 
 type Content = Node | string | number | null | undefined | false | Content[];
 /** One page of the console. `request` says what it needs of the call `cluster`, whose answers `update` gets. */
 interface View {
+  title: string;
   content: Content;
-  request?(): { keyspace: string; details?: boolean };
+  request?(): { keyspace?: string; details?: boolean; node?: number };
   update?(cluster: Cluster): void;
+  /** Gets what follows the name in the address, which can change while the view stays. */
+  open?(path: string): void;
+}
+/** A prediction for one keyspace. `holds` gets its clients at the nodes that the fault hits, and at the rest. */
+interface Claim {
+  expect: string;
+  why: string;
+  holds(hit: LabClient[], rest: LabClient[], allOfOrders: LabClient[]): boolean;
+}
+interface Experiment {
+  name: string;
+  question: string;
+  setup: string;
+  fault: "cut" | "slow" | "kill";
+  hits(node: LabNode): boolean;
+  claims: Record<string, Claim>;
 }
 
 declare class Chart {
