@@ -58,8 +58,10 @@ ScanPage ScanNewest(ClientCore& core, const Keyspace& keyspace, const ScanRange&
   for (const KeyspaceInfo& each : known.state.keyspaces) {
     if (each.name == keyspace.name()) {
       const uint32_t replicas = each.policy.replicas;
-      options->quorum =
-          static_cast<QuorumSize>(replicas + 1 - OwnersIn(each.policy.write_quorum, replicas));
+      const Policy& older = each.change ? each.change->from : each.policy;
+      const auto written = std::min(OwnersIn(each.policy.write_quorum, replicas),
+                                    OwnersIn(older.write_quorum, replicas));
+      options->quorum = static_cast<QuorumSize>(replicas + 1 - written);
     }
   }
   return keyspace.Scan(range, *options);

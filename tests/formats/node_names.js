@@ -24,7 +24,8 @@ const isOptional = (symbol) => (symbol.flags & ts.SymbolFlags.Optional) !== 0;
 /** An object whose properties are all optional, whether its type has a name or not. */
 function isOptions(type) {
   const properties = type.getProperties();
-  return (type.flags & ts.TypeFlags.Object) !== 0 && properties.length > 0 && properties.every(isOptional);
+  const isObject = (type.flags & ts.TypeFlags.Object) !== 0 || type.isIntersection();
+  return isObject && properties.length > 0 && properties.every(isOptional);
 }
 
 function addInput(name, type) {
@@ -51,7 +52,7 @@ function addCalls(name, signatures) {
 
 function addMembers(name, type) {
   for (const member of type.getProperties()) {
-    const isOwn = member.declarations.some((each) => each.getSourceFile().fileName.startsWith(`${PACKAGE}/dist/`));
+    const isOwn = member.declarations?.some((each) => each.getSourceFile().fileName.startsWith(`${PACKAGE}/dist/`));
     if (!isOwn || member.name.startsWith("#")) continue;
     const full = `${name}.${member.name.replace(/^__@(\w+)@\d+$/, "[Symbol.$1]")}`;
     const memberType = checker.getTypeOfSymbol(member);

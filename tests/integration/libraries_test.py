@@ -15,7 +15,7 @@ import access_test
 import cluster
 from cluster import PATIENCE_S, wait_until
 from libraries import DRIVERS, Driver, LibraryTest
-from library_scenarios import BRIEFLY, SCENARIOS, batch, lock, one, op, refused, transfer, watch
+from library_scenarios import BRIEFLY, SCENARIOS, batch, lock, one, op, page, refused, transfer, watch
 from plain_grpc import messages
 
 
@@ -110,6 +110,15 @@ class ScenarioTest(LibraryTest):
                    {"outcome": "unknown", "request_id": "$id"}, names)
             self.lose(0)
             expect(second, "k", one("increment", first.library, 1, request_id="$id"), {"number": 1}, names)
+
+    def test_cursors_pass_between_languages(self):
+        self.start_cluster(1, relayed=False)
+        self.nodes.create_keyspace("k")
+        drivers, cursor = self.start_drivers(), ""
+        expect(drivers[0], "k", batch(*[op("put", f"ü{number}", "v") for number in range(9)]))
+        for number, driver in enumerate(drivers * 2, 1):
+            cursor = expect(driver, "k", page(prefix="ü", begin="ü1", limit=1, cursor=cursor),
+                            {"keys": [f"ü{number}"]})["cursor"]
 
     def test_all_wait_in_one_queue_with_kvctl(self):
         self.start_cluster(1, relayed=False)

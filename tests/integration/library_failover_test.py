@@ -2,6 +2,7 @@
 
 import contextlib
 import signal
+import socket
 import time
 
 import cluster
@@ -57,6 +58,33 @@ class FailoverTest(LibraryTest):
         node.wait_ready()
         for driver in drivers:
             self.assertEqual(driver.ask("q", one("put", "k", "w"))["outcome"], "done", driver.library)
+
+    def test_a_node_waits_for_a_late_answer_to_its_ping(self):
+        """An idle grpcio 1.51 reads its socket only every 5 s. The frames are those of RFC 9113."""
+        self.start_cluster(1, relayed=False)
+        connection = self.enterContext(socket.create_connection(self.nodes.nodes[0].address.split(":"), PATIENCE_S))
+        frames = self.enterContext(connection.makefile("rb"))
+        settings, ping, acknowledgement = 4, 6, 1
+
+        def send(kind, flags, payload=b""):
+            connection.sendall(len(payload).to_bytes(3) + bytes([kind, flags]) + bytes(4) + payload)
+
+        def receive(kind, flags):
+            while header := frames.read(9):
+                payload = frames.read(int.from_bytes(header[:3]))
+                if header[3:5] == bytes([kind, flags]):
+                    return payload
+            self.fail("the node has closed the connection")
+
+        connection.sendall(b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n")
+        send(settings, 0)
+        receive(settings, 0)
+        send(settings, acknowledgement)
+        payload = receive(ping, 0)
+        time.sleep(7)  # this makes the answer late
+        send(ping, acknowledgement, payload)
+        send(ping, 0, b"still on")
+        self.assertEqual(receive(ping, acknowledgement), b"still on")
 
 
 if __name__ == "__main__":

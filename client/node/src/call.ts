@@ -186,7 +186,7 @@ export class Call {
 
   /** Half of a short timeout may be too little for a healthy node, so an attempt is abandoned only for a better one. */
   #watchForSilence(): void {
-    if (this.timeoutMs >= SHORT_TIMEOUT_MS || this.cluster.size === 1) return;
+    if (this.timeoutMs >= SHORT_TIMEOUT_MS || this.cluster.size === 1 || this.#timeouts > 0) return;
     const left = this.deadline - now();
     const timer = startTimer(left / 5, async () => {
       const replacement = await this.cluster.replaceIfSilent(this.node, left / 10);

@@ -78,6 +78,7 @@ export class Client {
   readonly #timeoutMs: number;
 
   /** `endpoints` are nodes of one cluster: "HOST:PORT", several with commas between, or an array. */
+  constructor(endpoints?: string | readonly string[], options?: ConnectOptions);
   constructor(...given: [endpoints?: string | readonly string[], options?: ConnectOptions]) {
     const [endpoints = ENDPOINT_DEFAULT, options = {}] = given;
     if (given.length > 0 && given[0] === undefined) {
@@ -176,6 +177,7 @@ export class Client {
   }
 }
 
+export function connect(endpoints?: string | readonly string[], options?: ConnectOptions): Client;
 export function connect(...given: ConstructorParameters<typeof Client>): Client {
   return new Client(...given);
 }

@@ -31,6 +31,8 @@ export interface KeyspaceInfo {
 }
 
 export class Node extends Connection {
+  /** A second connection for probes, which would otherwise wait behind a large answer. */
+  spare: Node | undefined;
   /**
    * It has named its cluster, and has not failed since. Nothing else is sent to a node before that, so that a dead one
    * leaves no write unknown.
@@ -119,7 +121,9 @@ export class Cluster {
    * If one of those answers, and `node` does not soon after, it returns that one. Later calls begin there.
    */
   async replaceIfSilent(node: Node, graceMs: number): Promise<Node | undefined> {
-    const own = this.#startLookup(node, "", REFRESH_TIMEOUT_MS);
+    if (this.isClosed) return undefined;
+    node.spare ??= new Node(node.address, this.credentials);
+    const own = this.#startLookup(node.spare, "", REFRESH_TIMEOUT_MS);
     const answersIn = async (ms: number): Promise<boolean> => (await own.done.waitFor(ms)) && !own.failure;
     if (await answersIn(graceMs)) return undefined;
     const [began, next] = [now(), this.after(node)];
@@ -149,10 +153,11 @@ export class Cluster {
     if (lookup.failure) throw lookup.failure instanceof Failure ? lookup.failure.unsent() : lookup.failure;
   }
 
-  remember({ name, policy, policy_epoch }: KeyspaceState): void {
+  remember({ name, policy, policy_epoch, change }: KeyspaceState): void {
     const [isQuorum, routesByTag] = [policy.replication === REPLICATION_QUORUM, policy.routing !== ROUTING_WHOLE];
     const { read_quorum, write_quorum, replicas } = policy;
-    const needed = replicas + 1 - ownersIn(write_quorum, replicas);
+    const written = [write_quorum, (change?.from ?? policy).write_quorum].map((each) => ownersIn(each, replicas));
+    const needed = replicas + 1 - Math.min(...written);
     const freshQuorum = needed > ownersIn(read_quorum, replicas) ? needed : undefined;
     this.keyspaces.set(name, { isQuorum, freshQuorum, routesByTag, policyEpoch: policy_epoch });
   }
@@ -160,7 +165,10 @@ export class Cluster {
   close(): void {
     this.isClosed = true;
     for (const end of this.onClose) end();
-    for (const node of [...this.#nodes.values(), this.current]) node.close();
+    for (const node of [...this.#nodes.values(), this.current]) {
+      node.close();
+      node.spare?.close();
+    }
   }
 
   #add(addresses: string[]): void {
@@ -203,6 +211,7 @@ export class Cluster {
       for (const [address, known] of this.#nodes) {
         if (this.endpoints.includes(address) || members.includes(address)) continue;
         known.disconnect();
+        known.spare?.disconnect();
         this.#nodes.delete(address);
       }
       this.#add(members);

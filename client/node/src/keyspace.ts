@@ -26,6 +26,7 @@ import {
 import { intersected, pageTokenOf, RANGE_OPTIONS, type RangeOptions, rangeOf } from "./range";
 import { type Entry, emptyResult, entryOf, type Result, resultOf } from "./results";
 import type { Session } from "./session";
+import { now } from "./waiting";
 import { Watch, type WatchOptions } from "./watch";
 
 const FEATURE_LEVEL_OF_REVERSE = 15;
@@ -267,7 +268,7 @@ export class Keyspace {
     checkOptions(options, [...SCAN_OPTIONS, "cursor"]);
     const limit = checkCount("limit", options.limit ?? PAGE_LIMIT_DEFAULT);
     const page: Page = { entries: [], cursor: null };
-    for await (const response of this.#scan(options, limit, pageTokenOf(options.cursor))) {
+    for await (const response of this.#scan(options, limit, pageTokenOf(options.cursor), now() + this.timeoutMs)) {
       for (const entry of response.entries) page.entries.push(entryOf(entry));
       page.cursor = toBuffer(response.next_page_token).toString("base64url") || null;
     }
@@ -327,13 +328,13 @@ export class Keyspace {
     return new Keyspace(this.#cluster, name, { ...reads, timeoutMs, signal });
   }
 
-  async *#scan(options: ScanOptions, limit: number, token: Bytes): AsyncGenerator<ScanResponse, void> {
+  async *#scan(options: ScanOptions, limit: number, token: Bytes, end = Infinity): AsyncGenerator<ScanResponse, void> {
     this.refuseSession("a scan");
     const [range, reverse, signal] = [intersected(rangeOf(options)), Boolean(options.reverse), this.#signal(options)];
     const request: Fields = { ...range, reverse, page_token: token, single_page: true };
     const spec = { keyspace: this.name, featureLevel: reverse ? FEATURE_LEVEL_OF_REVERSE : 0, signal };
     for (let left = limit; left > 0; ) {
-      const call = new Call(this.#cluster, this.timeoutMs, spec);
+      const call = new Call(this.#cluster, Math.min(this.timeoutMs, end - now()), spec);
       request.limit = left === Infinity ? 0 : left;
       const page = await call.run((header) =>
         call.send(METHODS.scan, { header: { ...header, ...this.#readHeader }, ...request }),

@@ -84,6 +84,7 @@ export interface KeyspaceState {
   name: string;
   policy: { replication: number; routing: number; replicas: number; read_quorum: number; write_quorum: number };
   policy_epoch: Long;
+  change?: { from?: KeyspaceState["policy"] | null } | null;
 }
 export interface ClusterState {
   cluster_id: string;

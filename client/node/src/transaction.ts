@@ -77,8 +77,8 @@ export class Transaction {
   readonly #writes = new Map<string, Write>();
   readonly #checks: Step[] = [];
   #failedRead: unknown;
-  /** Increments and touches that wait for their read. */
-  #pendingWrites = 0;
+  /** The keys of increments and touches that wait for their read. */
+  readonly #pendingWrites: string[] = [];
   #hasEnded = false;
 
   private constructor(read: Read, deadline: number) {
@@ -104,7 +104,7 @@ export class Transaction {
   put(keyspace: Named, key: Data, value: Data, options: Ttl = {}): void {
     checkOptions(options, ["ttlMs"]);
     const operation = op.put(key, value, options);
-    this.#write(this.#nameOf(keyspace), operation, operation.fields.value as Buffer, options);
+    this.#replace(this.#nameOf(keyspace), operation, operation.fields.value as Buffer, options);
   }
 
   putJson(keyspace: Named, key: Data, value: unknown, options?: Ttl): void {
@@ -112,7 +112,7 @@ export class Transaction {
   }
 
   delete(keyspace: Named, key: Data): void {
-    this.#write(this.#nameOf(keyspace), op.delete(key), null, {});
+    this.#replace(this.#nameOf(keyspace), op.delete(key), null, {});
   }
 
   /** Like Keyspace.increment. It reads the key as `get` does, so it must be awaited. */
@@ -200,12 +200,19 @@ export class Transaction {
   ): Promise<T> {
     const where = placeOf(keyspace, key);
     if (!this.#writes.has(where) && !this.#reads.has(where)) {
-      this.#pendingWrites++;
+      this.#pendingWrites.push(where);
       await this.#readOnce(keyspace, key); // its failure ends the run
-      this.#pendingWrites--;
+      this.#pendingWrites.splice(this.#pendingWrites.indexOf(where), 1);
     }
     const [write, read] = [this.#writes.get(where), this.#reads.get(where)?.[2]];
     return change(write ? write.value : (read?.valueBuffer ?? null), write, read);
+  }
+
+  #replace(keyspace: string, operation: Operation, value: Buffer | null, ttl: Ttl): void {
+    if (this.#pendingWrites.includes(placeOf(keyspace, operation.key))) {
+      throw new TypeError("await the increment or touch of a key before you write it");
+    }
+    this.#write(keyspace, operation, value, ttl);
   }
 
   #write(keyspace: string, operation: Operation, value: Buffer | null, { ttlMs }: Ttl): void {
@@ -241,7 +248,8 @@ export class Transaction {
       const returned = await work(this);
       this.#hasEnded = true;
       if (this.#failedRead) throw this.#failedRead;
-      if (this.#pendingWrites > 0) throw new TypeError("the transaction's function must await increment and touch");
+      if (this.#pendingWrites.length > 0)
+        throw new TypeError("the transaction's function must await increment and touch");
       steps = this.#steps(this.#writes);
       return { returned: await send([...steps, ...this.#checks], returned) };
     } catch (error) {

@@ -56,7 +56,7 @@ testKeys("deletePrefix reads nothing stale", async (keys, client, context) => {
   await keys.withOptions({ read: "any" }).deletePrefix("p");
   assert.equal(header().read_mode, numberOf("ReadMode", "read", "linearizable"));
   for (const [readQuorum, asked] of [
-    ["one", numberOf("QuorumSize", "quorum", "all")],
+    ["one", 2],
     ["quorum", undefined],
   ]) {
     const name = `node-reads-${readQuorum}`;

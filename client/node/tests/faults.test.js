@@ -148,6 +148,23 @@ testKeys("an answer may take most of a short timeout", ({ name }, _, context) =>
   }),
 );
 
+testKeys("a node whose connection is busy is not left", ({ name }, _, context) =>
+  until(async () => {
+    const { keys, used } = await behindRelays(context, name);
+    used.first.pause();
+    setTimeout(() => used.first.resume(), 600);
+    const hurried = keys.withOptions({ timeoutMs: 990 });
+    return (await hurried.get("k").catch(() => null)) && keys.cluster.current.address === used.address;
+  }),
+);
+
+testKeys("a delete does not overtake an increment in a transaction", (keys, client) =>
+  assert.rejects(
+    client.transaction((it) => [it.increment(keys, "n").catch(() => {}), it.delete(keys, "n")]),
+    /before you write it/,
+  ),
+);
+
 testKeys("a lost lock is logged", async ({ name }, _, context) => {
   const { keys, lines } = await behindRelays(context, name);
   await keys.withLock("released", () => {});

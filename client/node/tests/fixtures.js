@@ -36,6 +36,7 @@ async function startRelay(context) {
     const far = net.connect({ host: hostname, port, noDelay: true });
     for (const socket of [near, far]) sockets.push(socket.on("error", () => {}));
     near.pipe(far).on("data", (data) => relay.isSilent || setTimeout(() => near.write(data), relay.delayMs));
+    relay.first ??= far;
   });
   await once(server.listen(0, "127.0.0.1"), "listening");
   relay.address = `127.0.0.1:${server.address().port}`;

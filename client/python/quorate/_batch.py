@@ -1,6 +1,7 @@
 """Several operations in one request."""
 
 import dataclasses
+import re
 from collections.abc import Awaitable, Callable
 from typing import Any
 
@@ -42,14 +43,20 @@ async def run_in_parts(operations: list[Operation],
     """Sends one part after the other, and nothing more for a key that has failed."""
     results: list[Result] = []
     failed: set[bytes] = set()
-    skipped = NotDoneError("it was not sent, since an earlier operation on its key failed", "BATCH_NOT_APPLIED")
+    skipped = NotDoneError("it was not sent, since an earlier operation failed", "BATCH_NOT_APPLIED")
     check_process = process_guard()
     for part in _parts_of(operations):
         check_process()
-        answers = iter(await send([each for each in part if each.key not in failed]))
+        places = [place for place, each in enumerate(part, len(results)) if each.key not in failed]
+        answered = await send([operations[place] for place in places])
+        answers, errors = iter(answered), [each.error for each in answered if each.error]
+        for error in (each for each in errors if each.reason == "INVALID_FIELD"):  # the node counts within the part
+            error.args = (re.sub(r"(?<=: operations\[)\d+", lambda index: str(places[int(index[0])]), str(error)),)
         added = [Result(each.key, error=skipped) if each.key in failed else next(answers) for each in part]
         failed.update(each.key for each in added if each.error and each.error.reason not in _OF_CONTENTS)
         results += added
+        if len(errors) == len(part) and errors[0].reason == "INVALID_FIELD":
+            failed.update(each.key for each in operations)
     first = results[0].error
     if first and results[0].key in failed and all(isinstance(each.error, NotDoneError) for each in results):
         raise first

@@ -40,13 +40,14 @@ class KeyspaceInfo:
     fresh_read: dict[str, int]  # the header of a read that sees every acknowledged write
 
 
-def _fresh_read(policy: Any) -> dict[str, int]:
+def _fresh_read(policy: Any, older: Any) -> dict[str, int]:
+    """`older` is the policy before a change that is under way."""
     if policy.replication != _REPLICATION_QUORUM:
         return {"read_mode": number_of("ReadMode", "read", "linearizable")}
     named = {"all": policy.replicas, "quorum": policy.replicas // 2 + 1}
-    read, write = (named.get(words("QuorumSize").get(each, "quorum"), each)
-                   for each in (policy.read_quorum, policy.write_quorum))
-    return {} if read + write > policy.replicas else {"quorum": policy.replicas + 1 - write}
+    written = min(named.get(words("QuorumSize").get(each, "quorum"), each)
+                  for each in (policy.write_quorum, older.write_quorum or policy.write_quorum))
+    return {"quorum": policy.replicas + 1 - written}
 
 
 class Node(Connection):
@@ -163,9 +164,9 @@ class Cluster:
         return lookup.keyspace
 
     def remember(self, keyspace: Any) -> KeyspaceInfo:
-        info = self.keyspaces[keyspace.name] = KeyspaceInfo(keyspace.policy.replication == _REPLICATION_QUORUM,
-                                                            keyspace.policy.routing != _ROUTING_WHOLE,
-                                                            keyspace.policy_epoch, _fresh_read(keyspace.policy))
+        info = self.keyspaces[keyspace.name] = KeyspaceInfo(
+            keyspace.policy.replication == _REPLICATION_QUORUM, keyspace.policy.routing != _ROUTING_WHOLE,
+            keyspace.policy_epoch, _fresh_read(keyspace.policy, getattr(keyspace.change, "from")))
         return info
 
     def close(self) -> None:

@@ -151,14 +151,15 @@ class Keyspace:
         check_process = process_guard()
         info = await keyspace_info(self._cluster, self.name, self._timeout)
         scan = Scan(self._cluster, self.name, info.fresh_read, range_of(prefix=prefix) | {"keys_only": True})
-        count = 0
+        count, has_deleted = 0, False
         try:
             while not scan.has_ended:
                 entries = await scan.read(OPERATIONS_MAX, self._timeout)
                 check_process()
-                count += len(await self.batch(op.delete(each.key) for each in entries))
+                count += await self.delete_many(each.key for each in entries)
+                has_deleted |= bool(entries)
         except QuorateError as error:
-            if isinstance(error, NotDoneError) and not count:
+            if isinstance(error, NotDoneError) and not has_deleted:
                 raise
             raise UnknownOutcomeError(f"{error}; at least {count} keys are deleted, and it is safe to call "
                                       "delete_prefix again", error.reason) from None

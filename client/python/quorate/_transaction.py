@@ -120,9 +120,11 @@ class Transaction:
         if (earlier := self._writes.get(where)) is not None:
             ttl = ttl if value is None else _ttl_of(earlier)
             delta += earlier.fields.get("delta", 0)
-        if total not in _INT64 or int(delta) not in _INT64:
+        if total not in _INT64:
             raise NotDoneError(f"the sum for {key!r} does not fit a signed 64-bit integer", "NUMBER_OVERFLOW")
-        if earlier is not None:
+        if int(delta) not in _INT64:  # no single delta leads to the sum
+            operation = op.put(key, total, ttl=self._reads[where].ttl or op.NEVER)
+        elif earlier is not None:
             operation = (op.increment(key, delta, ttl=ttl) if earlier.kind == "increment" else
                          op.put(key, total, ttl=ttl))
         self._writes[where] = operation

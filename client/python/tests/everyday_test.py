@@ -84,9 +84,14 @@ class EverydayTest(KeyspaceTest):
         self.assertEqual(self.keys.delete_prefix("k"), 52)
 
     def test_delete_prefix_reads_at_enough_owners(self):
-        for write, header in (("one", {"quorum": 3}), ("quorum", {"quorum": 2}), ("all", {})):
-            policy = _policy(dict(replication="quorum", replicas=3, read_quorum=1, write_quorum=write))
-            self.assertEqual(_fresh_read(policy), header)
+        for *writes, owners in (("one", "all", 3), ("all", "quorum", 2), ("all", "all", 1)):
+            policies = [_policy(dict(replication="quorum", replicas=3, write_quorum=each)) for each in writes]
+            self.assertEqual(_fresh_read(*policies), {"quorum": owners})
+
+    def test_an_invalid_part_ends_its_batch(self):
+        with self.assertRaisesRegex(quorate.BatchError, r"operations\[1500\]"):
+            self.keys.put_many((key, "v") for key in [*range(1500), "k" * 5000, *range(1500, 2500)])
+        self.assertEqual(len(list(self.keys.scan())), 1024)
 
     def test_a_prefix_of_the_highest_bytes_has_a_range(self):
         self.keys.put_many(dict.fromkeys([b"a\xff1", b"b", b"\xff\xff"], "v"))

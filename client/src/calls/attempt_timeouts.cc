@@ -152,7 +152,8 @@ void AttemptTimeouts::CheckAttempts(MonotonicTime timer) {
 void AttemptTimeouts::CheckSlow(OpenAttempt* attempt, MonotonicTime now, Findings* findings) {
   Node& node = nodes_[attempt->target.address];
   const bool is_short = attempt->quick_check > Duration::zero();
-  if (is_short && node.answered > attempt->sent) {
+  if (is_short &&
+      (node.answered > attempt->sent || now < trusted_until_[attempt->target.address])) {
     attempt->quick_check = Duration::zero();
     ScheduleCheck(attempt, attempt->sent + kCheckInterval);
     return;
@@ -237,6 +238,9 @@ void AttemptTimeouts::ProbeLiveness(const std::string& address) {
                    [self = shared_from_this(), address,
                     asked](const absl::StatusOr<kv::v1::GetNodeStatusResponse>& answer) {
                      MutexLock lock(&self->mutex_);
+                     if (IsFromNode(answer.status())) {
+                       self->trusted_until_[address] = self->clock_->Now() + kCheckInterval;
+                     }
                      const auto node = self->nodes_.find(address);
                      if (node == self->nodes_.end()) {
                        return;

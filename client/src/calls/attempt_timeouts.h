@@ -116,6 +116,8 @@ class AttemptTimeouts : public std::enable_shared_from_this<AttemptTimeouts> {
   uint64_t last_check_id_ ABSL_GUARDED_BY(mutex_) = 0;
   // The nodes that have a slow attempt.
   std::map<std::string, Node> nodes_ ABSL_GUARDED_BY(mutex_);
+  // After a node has answered a probe, short timeouts cause no other for a while.
+  std::map<std::string, MonotonicTime> trusted_until_ ABSL_GUARDED_BY(mutex_);
   std::map<WitnessName, Witness> witnesses_ ABSL_GUARDED_BY(mutex_);
   // The timer that counts; one that an earlier timer has replaced does nothing.
   MonotonicTime timer_ ABSL_GUARDED_BY(mutex_) = MonotonicTime::max();

@@ -312,6 +312,7 @@ class ShortTimeoutTest : public PatienceTest {
       return Behaviour<kv::v1::GetClusterStateResponse>{.answer = state, .after = Delay(address)};
     };
     transport_.status = [this](const std::string& address, const auto&) {
+      ++status_asked_;
       return Behaviour<kv::v1::GetNodeStatusResponse>{.after = Delay(address)};
     };
     get_ = [this](const std::string& address, const kv::v1::GetRequest& request) {
@@ -366,6 +367,14 @@ TEST_F(ShortTimeoutTest, ASlowClusterIsAskedOnce) {
   get_ = [](const std::string&, const auto&) { return Answer{.after = milliseconds(170)}; };
   EXPECT_TRUE(Get(milliseconds(200)).ok());
   EXPECT_EQ(asked_.size(), 2U);
+}
+
+TEST_F(ShortTimeoutTest, ASlowNodeIsProbedAtMostTwiceASecond) {
+  latency_ = milliseconds(40);
+  for (int call = 0; call < 25; ++call) {
+    ASSERT_TRUE(Get(milliseconds(200)).ok());
+  }
+  EXPECT_LE(status_asked_, 2);
 }
 
 TEST_F(ShortTimeoutTest, ANodeThatWasLeftIsUsedOnceItAnswers) {

@@ -176,8 +176,10 @@ void Operation::SendTo(const Target& target, MonotonicTime now) {
                  .bulk = spec_.bulk},
                 now)
           : AttemptDeadlines();
-  open_.quick_check =
-      spec_.repeatable ? QuickCheckFor(spec_.deadline - began_.value_or(now)) : Duration::zero();
+  // A probe waits behind a large answer, so a call leaves early at most once.
+  open_.quick_check = spec_.repeatable && timeouts_ == 0 && !spec_.bulk
+                          ? QuickCheckFor(spec_.deadline - began_.value_or(now))
+                          : Duration::zero();
   AttemptHeader attempt;
   attempt.placement_epoch = route_.placement_epoch;
   attempt.policy_epoch = route_.policy_epoch;
