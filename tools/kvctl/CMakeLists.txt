@@ -10,7 +10,8 @@ quorate_library(quorate_kvctl
   SOURCES access/access_change.cc access/access_text.cc access/auth_command.cc access/cert_command.cc
           access/cert_directory.cc access/quota_command.cc access/user_command.cc admin/cluster_command.cc
           admin/cluster_survivor.cc admin/conflicts_command.cc admin/health.cc admin/health_command.cc
-          admin/init_command.cc admin/keyspace_command.cc admin/repartition.cc admin/node_command.cc admin/node_statuses.cc
+          admin/init_command.cc admin/keyspace_command.cc admin/keyspace_sizes.cc
+          admin/repartition.cc admin/node_command.cc admin/node_statuses.cc
           admin/partition_command.cc admin/partition_move_command.cc admin/partition_recover_command.cc
           admin/policy_flags.cc admin/policy_text.cc admin/repair_command.cc admin/replica_statuses.cc
           admin/balance_command.cc admin/disaster_recovery.cc admin/partition_survivor.cc admin/what_if_command.cc

@@ -1,6 +1,5 @@
 #include <algorithm>
 #include <cstdio>
-#include <map>
 #include <optional>
 #include <sstream>
 #include <string>
@@ -16,6 +15,7 @@
 #include "proto/error_detail.h"
 #include "proto/keyspace_settings.h"
 #include "quorate/explain.h"
+#include "tools/kvctl/admin/keyspace_sizes.h"
 #include "tools/kvctl/admin/meta_call.h"
 #include "tools/kvctl/admin/node_statuses.h"
 #include "tools/kvctl/admin/policy_flags.h"
@@ -24,7 +24,6 @@
 #include "tools/kvctl/admin/replica_statuses.h"
 #include "tools/kvctl/admin/wait_loop.h"
 #include "tools/kvctl/cli/commands.h"
-#include "tools/kvctl/cli/fan_out.h"
 #include "tools/kvctl/output/json.h"
 #include "tools/kvctl/output/text_format.h"
 
@@ -346,45 +345,18 @@ int RunKeyspaceList(Context& context, client::Client* client, const KeyspaceFlag
   return kExitDone;
 }
 
-// By keyspace and partition.
-using SizedReplicas = std::map<std::string, std::map<uint32_t, const client::ReplicaStatus*>>;
-
-// Picks the Raft replica that has applied the most, or the quorum replica with the most keys.
-SizedReplicas BestReplicas(const std::vector<client::ListReplicasResult>& answers) {
-  const auto rank = [](const client::ReplicaStatus& replica) {
-    return std::pair(replica.role == client::ReplicaRole::kOwner ? 0 : replica.applied_index,
-                     replica.size.value_or(client::ReplicaSize()).keys);
-  };
-  SizedReplicas best;
-  for (const client::ListReplicasResult& answer : answers) {
-    for (const client::ReplicaStatus& replica : answer.replicas) {
-      if (replica.size) {
-        const client::ReplicaStatus*& place = best[replica.keyspace][replica.partition];
-        place = place == nullptr || rank(replica) > rank(*place) ? &replica : place;
-      }
-    }
-  }
-  return best;
-}
-
 // Returns how many partitions no node reported.
-size_t PrintSizes(Context& context, const std::vector<client::KeyspaceInfo>& keyspaces,
-                  SizedReplicas best) {
+size_t PrintSizes(Context& context, const std::vector<KeyspaceSize>& keyspaces) {
   Table table({"keyspace", "keys", "bytes", "exact"});
   auto all = Json::array();
   size_t all_missing = 0;
-  for (const client::KeyspaceInfo& keyspace : keyspaces) {
-    const size_t missing = keyspace.partitions.size() - best[keyspace.name].size();
-    client::ReplicaSize sum{.exact = missing == 0};
-    for (const auto& [partition, replica] : best[keyspace.name]) {
-      const client::ReplicaSize size = replica->size.value_or(client::ReplicaSize());
-      sum = {sum.keys + size.keys, sum.bytes + size.bytes, sum.exact && size.exact};
-    }
+  for (auto [name, sum, missing] : keyspaces) {
+    sum.exact &= missing == 0;
     table.Add(
-        {keyspace.name, fmt::to_string(sum.keys),
+        {name, fmt::to_string(sum.keys),
          context.format() == Format::kTable ? BytesText(sum.bytes) : fmt::to_string(sum.bytes),
          sum.exact ? "yes" : "no"});
-    all.push_back({{"name", keyspace.name},
+    all.push_back({{"name", name},
                    {"keys", sum.keys},
                    {"bytes", sum.bytes},
                    {"exact", sum.exact},
@@ -400,21 +372,11 @@ int RunKeyspaceStats(Context& context, const KeyspaceFlags& flags) {
   if (int code = kExitDone; !AskNodes(context, &answers, &code)) {
     return code;
   }
-  client::Client* client = context.Connect();
-  const std::vector<client::Node> nodes = NodesThatAnswer(answers);
-  const auto sizes = FanOut<client::ListReplicasResult>(nodes.size(), [&](size_t i, auto handler) {
-    client->ReplicaSizesAsync(nodes[i].address, flags.name, context.admin_options(),
-                              std::move(handler));
-  });
-  const auto failed = [](const client::ListReplicasResult& each) { return !each.ok(); };
-  if (!sizes.empty() && std::all_of(sizes.begin(), sizes.end(), failed)) {
-    return context.Fail(sizes.front());
+  const KeyspaceSizes sizes = AskSizes(context, answers, flags.name);
+  if (!sizes.ok()) {
+    return context.Fail(sizes);
   }
-  answers.state.keyspaces = answers.VisibleKeyspaces();
-  std::erase_if(answers.state.keyspaces, [&flags](const client::KeyspaceInfo& keyspace) {
-    return !flags.name.empty() && keyspace.name != flags.name;
-  });
-  const size_t missing = PrintSizes(context, answers.state.keyspaces, BestReplicas(sizes));
+  const size_t missing = PrintSizes(context, sizes.keyspaces);
   std::fflush(stdout);
   return missing == 0 ? kExitDone
                       : context.FailAs(kExitCannotServe, "cannot-serve",

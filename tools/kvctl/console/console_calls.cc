@@ -6,7 +6,6 @@
 #include <memory>
 #include <string>
 #include <thread>
-#include <tuple>
 #include <utility>
 #include <vector>
 
@@ -14,9 +13,9 @@
 #include "common/encoding.h"
 #include "common/mutex.h"
 #include "tools/kvctl/admin/health.h"
+#include "tools/kvctl/admin/keyspace_sizes.h"
 #include "tools/kvctl/admin/policy_text.h"
 #include "tools/kvctl/admin/task_rows.h"
-#include "tools/kvctl/cli/fan_out.h"
 #include "tools/kvctl/console/console_settings.h"
 #include "tools/kvctl/measure/reports.h"
 #include "tools/kvctl/output/receipt_text.h"
@@ -176,32 +175,6 @@ Json AnswerCluster(Context& context, ClusterPoller* poller, const Json& request)
   return json;
 }
 
-// Sums the most advanced replica of each partition. The nodes limit what they read for this.
-Json KeyspaceSizeJson(const client::KeyspaceInfo& keyspace,
-                      const std::vector<client::ListReplicasResult>& answers) {
-  std::map<uint32_t, std::tuple<uint64_t, uint64_t, uint64_t, bool>> best;
-  for (const client::ListReplicasResult& answer : answers) {
-    for (const client::ReplicaStatus& replica : answer.replicas) {
-      if (replica.size && replica.keyspace == keyspace.name) {
-        const auto [keys, bytes, exact] = *replica.size;
-        const uint64_t applied =
-            replica.role == client::ReplicaRole::kOwner ? 0 : replica.applied_index;
-        best[replica.partition] = std::max(best[replica.partition], {applied, keys, bytes, exact});
-      }
-    }
-  }
-  client::ReplicaSize sum{.exact = true};
-  for (const auto& [partition, size] : best) {
-    const auto [applied, keys, bytes, exact] = size;
-    sum = {.keys = sum.keys + keys, .bytes = sum.bytes + bytes, .exact = sum.exact && exact};
-  }
-  return {{"name", keyspace.name},
-          {"keys", sum.keys},
-          {"bytes", sum.bytes},
-          {"exact", sum.exact},
-          {"whole", best.size() >= keyspace.partitions.size()}};
-}
-
 Json AnswerSizes(Context& context, const Json& request) {
   const std::string name = request.at("keyspace");
   ClusterLink link = LinkOf(context);
@@ -209,19 +182,17 @@ Json AnswerSizes(Context& context, const Json& request) {
   if (const client::Result asked = AskNodes(link, &answers); !asked.ok()) {
     return ErrorJson(asked);
   }
-  const std::vector<client::Node> nodes = NodesThatAnswer(answers);
-  const auto sizes = FanOut<client::ListReplicasResult>(nodes.size(), [&](size_t i, auto done) {
-    context.Connect()->ReplicaSizesAsync(nodes[i].address, name, context.admin_options(),
-                                         std::move(done));
-  });
-  if (!sizes.empty() && std::ranges::none_of(sizes, &client::Result::ok)) {
-    return ErrorJson(sizes.front());
+  const KeyspaceSizes sizes = AskSizes(context, answers, name);
+  if (!sizes.ok()) {
+    return ErrorJson(sizes);
   }
   Json all = Json::array();
-  for (const client::KeyspaceInfo& keyspace : answers.VisibleKeyspaces()) {
-    if (name.empty() || keyspace.name == name) {
-      all.push_back(KeyspaceSizeJson(keyspace, sizes));
-    }
+  for (const KeyspaceSize& each : sizes.keyspaces) {
+    all.push_back({{"name", each.name},
+                   {"keys", each.sum.keys},
+                   {"bytes", each.sum.bytes},
+                   {"exact", each.sum.exact},
+                   {"whole", each.partitions_missing == 0}});
   }
   return {{"keyspaces", std::move(all)}};
 }
