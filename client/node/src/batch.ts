@@ -8,6 +8,7 @@ import { emptyResult, type Result, resultOf } from "./results";
 
 export const OPERATIONS_MAX = 1024;
 const BYTES_MAX = 4 << 20;
+const SKIPPED = Failure.refusal(Code.ABORTED, "BATCH_NOT_APPLIED", "another operation of the batch failed");
 
 /** Throws the Failure of the operation at fault, unless all were applied. */
 export function resultsOfAtomic(operations: Operation[], response: BatchResponse): Result[] {
@@ -83,23 +84,29 @@ export class IndependentBatch {
       throw new NotDoneError(text, "INVALID_FIELD");
     }
     const results: Result[] = [];
-    let fatal: Failure | undefined;
+    // Operations that were never sent share one error, since making each its own would stall the event loop.
+    let unsent: QuorateError | undefined;
     for (const { items, size } of parts) {
-      fatal ??= await this.#runPart(items, size, repeatAll);
+      if (unsent) {
+        for (const item of items) results.push(Object.assign(emptyResult(item.operation), { error: unsent }));
+        continue;
+      }
+      const fatal = await this.#runPart(items, size, repeatAll);
       for (const item of items)
-        results.push(item.result ?? this.#failed(item, item.failure ?? (fatal as Failure), repeatOne(item.operation)));
+        results.push(item.result ?? this.#failed(item, item.failure as Failure, repeatOne(item.operation)));
+      unsent = fatal && this.call.errorFor(fatal, false, undefined);
     }
     const errors = results.flatMap((result) => result.error ?? []);
-    if (!errors[0]) return results;
-    const text = `${errors.length} of ${results.length} operations failed, the first with: ${errors[0].message}`;
-    throw Object.assign(new BatchError(text, errors[0].reason), { results });
+    const cause = errors.find((each) => each.reason !== SKIPPED.reason) ?? errors[0];
+    if (!cause) return results;
+    const text = `${errors.length} of ${results.length} operations failed, the first with: ${cause.message}`;
+    throw Object.assign(new BatchError(text, cause.reason), { results });
   }
 
   /** Returns the failure that ends the batch, if any. It throws an error that holds for all operations. */
   async #runPart(items: Item[], size: number, repeatAll: Repeat): Promise<Failure | undefined> {
-    const text = "it was not sent, since an earlier operation on its key failed";
     for (const item of items) {
-      if (this.#blocked.has(item.name)) item.failure = Failure.refusal(Code.ABORTED, "BATCH_NOT_APPLIED", text);
+      if (this.#blocked.has(item.name)) item.failure = SKIPPED;
     }
     this.#part = items;
     this.#open = new Set(items.filter((item) => !item.failure));
@@ -111,8 +118,11 @@ export class IndependentBatch {
       const hadNoEffect =
         error instanceof NotDoneError && !this.#items.some((each) => each.result || each.mayBeApplied);
       if (!(error instanceof QuorateError) || this.#open.size === this.#items.length || hadNoEffect) throw error;
-      for (const item of this.#open) item.failure = this.call.failure;
-      return this.call.failure;
+      // A node refuses a whole part for one invalid operation.
+      const invalid = error instanceof NotDoneError && /^operations\[(\d+)/.exec(error.field)?.[1];
+      const ofOthers = invalid ? SKIPPED : this.call.failure;
+      for (const item of this.#open) item.failure = String(item.index) === invalid ? this.call.failure : ofOthers;
+      return ofOthers;
     }
   }
 

@@ -152,8 +152,8 @@ testKeys("a node whose connection is busy is not left", ({ name }, _, context) =
   until(async () => {
     const { keys, used } = await behindRelays(context, name);
     used.first.pause();
-    setTimeout(() => used.first.resume(), 600);
-    const hurried = keys.withOptions({ timeoutMs: 990 });
+    setTimeout(() => used.first.resume(), 350);
+    const hurried = keys.withOptions({ timeoutMs: 500 });
     return (await hurried.get("k").catch(() => null)) && keys.cluster.current.address === used.address;
   }),
 );
@@ -164,6 +164,16 @@ testKeys("a delete does not overtake an increment in a transaction", (keys, clie
     /before you write it/,
   ),
 );
+
+testKeys("only the invalid operation of a split batch is called invalid", async (keys) => {
+  const pairs = Array.from({ length: 2500 }, (_, at) => [at === 1500 ? "k".repeat(5000) : at, ""]);
+  const { reason, results } = await errorOf(keys.putMany(pairs));
+  assert.deepEqual(
+    [reason, ...[1023, 1024, 1500, 2499].map((at) => results[at].error?.reason)],
+    ["INVALID_FIELD", undefined, "BATCH_NOT_APPLIED", "INVALID_FIELD", "BATCH_NOT_APPLIED"],
+  );
+  assert.equal(results[2498].error, results[2499].error);
+});
 
 testKeys("a lost lock is logged", async ({ name }, _, context) => {
   const { keys, lines } = await behindRelays(context, name);

@@ -9,7 +9,7 @@ from ._call import Call, Repeat
 from ._errors import BatchError, NotDoneError, QuorateError
 from ._failure import UNAVAILABLE, Failure
 from ._results import Result, absence_of, receipt_of, result_of
-from ._runtime import process_guard
+from ._runtime import now, process_guard
 from .op import Operation
 
 OPERATIONS_MAX, BYTES_MAX = 1024, 4 << 20
@@ -17,10 +17,14 @@ OPERATIONS_MAX, BYTES_MAX = 1024, 4 << 20
 _OF_CONTENTS = ("CONDITION_FALSE", "NOT_A_NUMBER", "NUMBER_OVERFLOW")
 
 
+def _cause_of(errors: list[QuorateError]) -> QuorateError:
+    return next((each for each in errors if each.reason != "BATCH_NOT_APPLIED"), errors[0])
+
+
 def checked(results: list[Result]) -> list[Result]:
     if errors := [result.error for result in results if result.error is not None]:
-        failed = BatchError(f"{len(errors)} of {len(results)} operations failed, the first with: {errors[0]}",
-                            errors[0].reason)
+        cause = _cause_of(errors)
+        failed = BatchError(f"{len(errors)} of {len(results)} operations failed, the first with: {cause}", cause.reason)
         failed.results = results
         raise failed
     return results
@@ -38,28 +42,44 @@ def _parts_of(operations: list[Operation]) -> list[list[Operation]]:
     return parts
 
 
-async def run_in_parts(operations: list[Operation],
-                       send: Callable[[list[Operation]], Awaitable[list[Result]]]) -> list[Result]:
+def _blame_one(answers: list[Result], places: list[int], skipped: NotDoneError) -> bool:
+    """A node refuses a whole part for one invalid operation, which it counts within the part. Returns whether so."""
+    if not (answers and all(isinstance(each.error, NotDoneError) for each in answers)):
+        return False
+    if not (match := re.match(r"operations\[(\d+)", getattr(answers[0].error, "field", ""))):
+        return False
+    for index, answer in enumerate(answers):
+        if index == int(match[1]) and isinstance(error := answer.error, NotDoneError):
+            name = f"operations[{places[index]}"
+            error.args, error.field = (str(error).replace(match[0], name),), error.field.replace(match[0], name)
+        else:
+            answer.error = skipped
+    return True
+
+
+async def run_in_parts(operations: list[Operation], timeout: float,
+                       send: Callable[[list[Operation], float], Awaitable[list[Result]]]) -> list[Result]:
     """Sends one part after the other, and nothing more for a key that has failed."""
     results: list[Result] = []
     failed: set[bytes] = set()
-    skipped = NotDoneError("it was not sent, since an earlier operation failed", "BATCH_NOT_APPLIED")
-    check_process = process_guard()
+    skipped = unsent = NotDoneError("another operation of the batch failed", "BATCH_NOT_APPLIED")
+    deadline, check_process = now() + timeout, process_guard()
     for part in _parts_of(operations):
         check_process()
+        if (left := deadline - now()) <= 0:
+            unsent = NotDoneError("the timeout passed before it was sent", "DEADLINE")
+            break
         places = [place for place, each in enumerate(part, len(results)) if each.key not in failed]
-        answered = await send([operations[place] for place in places])
-        answers, errors = iter(answered), [each.error for each in answered if each.error]
-        for error in (each for each in errors if each.reason == "INVALID_FIELD"):  # the node counts within the part
-            error.args = (re.sub(r"(?<=: operations\[)\d+", lambda index: str(places[int(index[0])]), str(error)),)
+        answered = await send([operations[place] for place in places], left)
+        answers, is_invalid = iter(answered), _blame_one(answered, places, skipped)
         added = [Result(each.key, error=skipped) if each.key in failed else next(answers) for each in part]
         failed.update(each.key for each in added if each.error and each.error.reason not in _OF_CONTENTS)
         results += added
-        if len(errors) == len(part) and errors[0].reason == "INVALID_FIELD":
-            failed.update(each.key for each in operations)
-    first = results[0].error
-    if first and results[0].key in failed and all(isinstance(each.error, NotDoneError) for each in results):
-        raise first
+        if is_invalid:
+            break
+    results += [Result(each.key, error=unsent) for each in operations[len(results):]]
+    if all(isinstance(each.error, NotDoneError) and each.error.reason not in _OF_CONTENTS for each in results):
+        raise _cause_of([each.error for each in results if each.error])
     return checked(results)
 
 

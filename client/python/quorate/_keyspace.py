@@ -182,8 +182,7 @@ class Keyspace:
             return convert([])
         fits = len(listed) <= OPERATIONS_MAX and sum(each.size for each in listed) <= BYTES_MAX
         if not (fits or atomic or request_id):
-            deadline = now() + self._timeout
-            return convert(await run_in_parts(listed, lambda part: self._send_part(part, deadline - now())))
+            return convert(await run_in_parts(listed, self._timeout, self._send_part))
         call = self._batch_call(listed, self._timeout, request_id)
         options = self._write_header  # a batch has no read mode
 
@@ -271,7 +270,7 @@ class Keyspace:
     async def _send_part(self, part: list[Operation], timeout: float) -> list[Result]:
         if not part:
             return []
-        if part[0].size <= BYTES_MAX or timeout <= 0:
+        if part[0].size <= BYTES_MAX:
             call = self._batch_call(part, timeout, None)
             return await IndependentBatch(call, part, self._write_header).run(None, self._repeat_of)
         try:  # no batch can carry it

@@ -89,9 +89,11 @@ class EverydayTest(KeyspaceTest):
             self.assertEqual(_fresh_read(*policies), {"quorum": owners})
 
     def test_an_invalid_part_ends_its_batch(self):
-        with self.assertRaisesRegex(quorate.BatchError, r"operations\[1500\]"):
+        with self.assertRaisesRegex(quorate.BatchError, r"operations\[1500\]") as raised:
             self.keys.put_many((key, "v") for key in [*range(1500), "k" * 5000, *range(1500, 2500)])
         self.assertEqual(len(list(self.keys.scan())), 1024)
+        self.assertEqual([each.key for each in raised.exception.results[1024:]
+                          if each.error.reason != "BATCH_NOT_APPLIED"], [b"k" * 5000])
 
     def test_a_prefix_of_the_highest_bytes_has_a_range(self):
         self.keys.put_many(dict.fromkeys([b"a\xff1", b"b", b"\xff\xff"], "v"))
