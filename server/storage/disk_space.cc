@@ -68,6 +68,19 @@ bool HasBacklog(rocksdb::DB* db, const rocksdb::Options& options) {
              static_cast<uint64_t>(options.max_write_buffer_number);
 }
 
+// Returns the most that the running compactions may still write.
+uint64_t BytesBeingCompacted(rocksdb::DB* db) {
+  std::vector<rocksdb::LiveFileMetaData> files;
+  if (ReadRocksProperty(db, rocksdb::DB::Properties::kNumRunningCompactions) > 0) {
+    db->GetLiveFilesMetaData(&files);
+  }
+  uint64_t bytes = 0;
+  for (const rocksdb::LiveFileMetaData& file : files) {
+    bytes += file.being_compacted ? file.size : 0;
+  }
+  return bytes;
+}
+
 // Returns the most that a compaction out of level 0 reads.
 uint64_t BytesInFirstLevels(rocksdb::DB* db) {
   rocksdb::ColumnFamilyMetaData files;
@@ -203,11 +216,13 @@ void DiskSpace::Measure() {
   applied_ = 0;
   uint64_t in_memory = 0;
   uint64_t in_files = 0;
+  uint64_t compacting = 0;
   bool has_backlog = false;
   bool stuck_changes = false;
   for (Tracked& store : stores_) {
     in_memory += ReadRocksProperty(store.db, rocksdb::DB::Properties::kCurSizeAllMemTables);
     in_files += store.files->GetTotalSize();
+    compacting += store.forced ? 0 : BytesBeingCompacted(store.db);
     const bool is_behind = HasBacklog(store.db, *store.configured);
     const bool is_stuck = is_behind && BytesInFirstLevels(store.db) > CompactionBytesMax(store);
     stuck_changes |= store.stuck.exchange(is_stuck) != is_stuck;
@@ -219,7 +234,9 @@ void DiskSpace::Measure() {
   }
   memtable_bytes_ = static_cast<int64_t>(in_memory);
   room_ = static_cast<int64_t>(space.free_bytes) - memtable_bytes_;
-  taken_before_ = taken;
+  // A compaction was promised its room when it began, and later writes must not take that.
+  taken_before_ =
+      taken + std::max<int64_t>(static_cast<int64_t>(compacting) - (kLevelUnits[2] * unit_), 0);
   taken_ -= taken;
   capacity_ = static_cast<int64_t>(space.free_bytes + in_files);
   const bool was_short = state().level != DiskLevel::kHasRoom;

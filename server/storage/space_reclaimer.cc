@@ -228,7 +228,8 @@ void SpaceReclaimer::CompactDroppedChanges() {
       continue;
     }
     if (const auto meta = data.ReadMeta(data.Snapshot(), replica); meta.ok()) {
-      const std::string begin = RecordKey(replica, RecordKind::kChanges, "");
+      // From the bare prefix, the estimate may count each file's last block before the changes.
+      const std::string begin = ChangesKey(replica, 0);
       const std::string end = ChangesKey(
           replica, meta->has_history() ? meta->history().after_stamp() : meta->last_stamp());
       AddSpan({.begin = begin, .end = end, .gain = ApproximateBytesOf(data.rocks(), begin, end)},

@@ -73,6 +73,7 @@ class PressureTest(ClusterTest):
         nodes.create_keyspace("events", "--changes", "1h")
         self.fill(nodes, "events")
         wait_until(lambda: "shorten --changes (they take" in nodes.kvctl("health").output, PATIENCE_S, "it names them")
+        self.assertNotIn("No space left", nodes.nodes[0].log())
         backups = os.path.join(nodes.folder, "backups")
         self.assert_code(DONE, nodes.kvctl_again("backup", "create", backups, "events"))
         self.assertRegex(nodes.kvctl("restore", backups, "events", "--as", "twin").errors, r"twin needs \d+ MiB")
