@@ -47,10 +47,10 @@ export function checkOptions(options: object, known: readonly string[]): void {
   }
 }
 
-/** For a call whose only option is `signal`. As a callback of Array.map, it gets an index instead. */
-export function signalIn(options: CallOptions = {}): AbortSignal | undefined {
-  if (typeof options !== "number") checkOptions(options, ["signal"]);
-  return options.signal;
+/** For calls that took no options in 0.3.0. They ignore other arguments, such as those that forEach passes. */
+export function signalIn(options?: CallOptions): AbortSignal | undefined {
+  checkSignal(options);
+  return options?.signal;
 }
 
 export function definedIn<Options extends object>(options: Options): Options {

@@ -33,6 +33,11 @@ testKeys("a wrong argument is named", async (keys, client) => {
   await assert.rejects(keys.getMany([...Array(1030).keys(), ""]), /operations\[1030\]/);
 });
 
+testKeys("a call that took no options in 0.3.0 ignores other arguments", async (_, client) => {
+  for (const extra of [0, "absent", null, { ifExists: true }])
+    assert.equal(await client.dropKeyspace("absent", extra), false);
+});
+
 testKeys("values may be JSON or binary", async (keys, client) => {
   await keys.putJson("j", { ä: [1] });
   await client.transaction(async (each) => each.putJson(keys, "j", [await each.getJson(keys, "j")]));

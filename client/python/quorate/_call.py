@@ -233,11 +233,11 @@ class Call:
             self.cluster.current = self.node
 
 
-async def keyspace_info(cluster: Cluster, name: str, timeout: float) -> KeyspaceInfo:
-    """A quorum keyspace is looked up again, since it may have become a raft keyspace."""
+async def keyspace_info(cluster: Cluster, name: str, timeout: float, *, fresh: bool = False) -> KeyspaceInfo:
+    """A quorum keyspace is always looked up again, since it may have become a raft keyspace."""
     call = Call(cluster, timeout, name)
     call.needs_keyspace = True
-    if (known := cluster.keyspaces.get(name)) and known.is_quorum:
+    if (known := cluster.keyspaces.get(name)) and (fresh or known.is_quorum):
         cluster.keyspaces.pop(name, None)
 
     async def attempt(_: dict[str, Any]) -> KeyspaceInfo:

@@ -14,7 +14,7 @@ from ._channel import prepare_process
 from ._connection import Connection
 from ._credentials import Credentials
 from ._failure import DEADLINE_EXCEEDED, FAILED_PRECONDITION, Failure
-from ._gevent import has_greenlets, is_in_other_thread
+from ._gevent import has_greenlets, note_main_hub
 from ._messages import number_of, words
 from ._pipeline import Pipeline
 from ._retry_budget import RetryBudget
@@ -91,7 +91,7 @@ class Cluster:
         self._inherited: list[Node] = []
         self._first_use: dict[object, threading.Lock] = {}  # by owner
         self._refresh_at = math.inf
-        is_in_other_thread()
+        note_main_hub()
 
     def __del__(self) -> None:
         # The threads of a pipeline would outlive a client that nobody closed.

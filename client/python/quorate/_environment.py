@@ -6,9 +6,11 @@ from typing import Any
 
 _FILES = {"ca_file": "KVCTL_CACERT", "cert_file": "KVCTL_CERT", "key_file": "KVCTL_KEY",
           "token_file": "KVCTL_TOKEN_FILE"}
-_SECONDS_OF_UNIT = {"d": 86_400, "h": 3600, "m": 60, "s": 1, "ms": 1e-3, "us": 1e-6, "ns": 1e-9}
+_SECONDS_OF_UNIT = {"w|wks?|weeks?": 604_800, "d|days?": 86_400, "h|hrs?|hours?": 3600, "m|mins?|minutes?": 60,
+                    "s|secs?|seconds?": 1, "ms|msecs?|milliseconds?": 1e-3, "us|usecs?|microseconds?": 1e-6,
+                    "ns|nsecs?|nanoseconds?": 1e-9}
 _NUMBER = r"(\d+\.?\d*|\.\d+)"
-_TIME = re.compile("".join(f"(?:{_NUMBER}{unit})?" for unit in _SECONDS_OF_UNIT))
+_TIME = re.compile("".join(f"(?:{_NUMBER} *(?:{unit}) *)?" for unit in _SECONDS_OF_UNIT))
 
 
 def _timeout_of(text: str) -> float:

@@ -28,15 +28,14 @@ def reserve_threads(count: int) -> None:
     pool.maxsize = max(pool.maxsize, _POOL_THREADS + count)
 
 
-def is_in_other_thread() -> bool:
-    """In the main thread, this notes the hub for the others."""
+def note_main_hub() -> None:
     global _main_hub
-    if not has_greenlets() or sys.platform != "linux":
-        return False
-    if threading.get_native_id() != os.getpid():
-        return True
-    _main_hub = sys.modules["gevent"].get_hub()
-    return False
+    if has_greenlets() and not is_in_other_thread():
+        _main_hub = sys.modules["gevent"].get_hub()
+
+
+def is_in_other_thread() -> bool:
+    return has_greenlets() and sys.platform == "linux" and threading.get_native_id() != os.getpid()
 
 
 def run_in_main_thread(work: Callable[[], Any]) -> Any:

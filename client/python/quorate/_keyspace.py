@@ -149,7 +149,7 @@ class Keyspace:
         if not op.to_bytes("prefix", prefix):
             raise ValueError("prefix must not be empty, which would delete all keys")
         check_process = process_guard()
-        info = await keyspace_info(self._cluster, self.name, self._timeout)
+        info = await keyspace_info(self._cluster, self.name, self._timeout, fresh=True)
         scan = Scan(self._cluster, self.name, info.fresh_read, range_of(prefix=prefix) | {"keys_only": True})
         count, has_deleted = 0, False
         try:

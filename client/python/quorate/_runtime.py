@@ -15,7 +15,7 @@ from typing import Any, TypeVar
 import grpc
 
 from ._errors import NotDoneError
-from ._gevent import has_greenlets, is_in_other_thread, run_in_main_thread, spawn_greenlet
+from ._gevent import has_greenlets, is_in_other_thread, note_main_hub, run_in_main_thread, spawn_greenlet
 
 T = TypeVar("T")
 
@@ -39,6 +39,7 @@ def process_guard() -> Callable[[], None]:
 def finish(work: Any) -> Any:
     if is_in_other_thread():
         return run_in_main_thread(lambda: finish(work))
+    note_main_hub()
     try:
         work.send(None)
     except StopIteration as stop:

@@ -83,6 +83,17 @@ class EverydayTest(KeyspaceTest):
             self.keys.delete_prefix("k")
         self.assertEqual(self.keys.delete_prefix("k"), 52)
 
+    def test_delete_prefix_does_not_trust_a_cached_policy(self):
+        name = self.keys.name + "-switched"
+        self.client.create_keyspace(name, replicas=1, partitions=1)
+        with quorate.connect(NODE, timeout=PATIENCE_S) as other:
+            self.client.keyspace(name).put("k", "v")
+            other.drop_keyspace(name)
+            other.create_keyspace(name, replicas=1, partitions=1, replication="quorum")
+            other.keyspace(name).put("k", "v")
+            self.client.keyspace(name).delete_prefix("k")
+            self.assertIsNone(other.keyspace(name).get("k"))
+
     def test_delete_prefix_reads_at_enough_owners(self):
         for *writes, owners in (("one", "all", 3), ("all", "quorum", 2), ("all", "all", 1)):
             policies = [_policy(dict(replication="quorum", replicas=3, write_quorum=each)) for each in writes]
@@ -107,7 +118,8 @@ class EverydayTest(KeyspaceTest):
             common = {"endpoints": NODE, "timeout": 60.5, "ca_file": "ca"}
             self.assertEqual(with_environment({}), common | {"token_file": "t"})
             self.assertEqual(with_environment({"token": "mine"}), common | {"token": "mine"})
-            os.environ.update(KVCTL_CACERT="none")
+            os.environ.update(KVCTL_CACERT="none", KVCTL_TIMEOUT="2 min 3secs")
+            self.assertEqual(with_environment({})["timeout"], 123)
             self.assertEqual(repr(quorate.connect_from_env()), f"<quorate.Client of {NODE}>")
             os.environ.update(KVCTL_TIMEOUT="soon")
             self.assertRaisesRegex(ValueError, "KVCTL_TIMEOUT", quorate.asyncio.connect_from_env)
