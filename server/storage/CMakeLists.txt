@@ -13,4 +13,5 @@ quorate_test(storage_test
           log_reads_test.cc log_sizes_test.cc log_store_test.cc log_writer_test.cc lost_writes_mark_test.cc
           manifest_mark_test.cc node_records_test.cc record_format_test.cc state_row_test.cc version_test.cc
           data_reads_test.cc data_store_order_test.cc memtable_index_test.cc memtable_test.cc space_reclaimer_test.cc
+          disk_space_test.cc
   DEPENDS quorate_storage quorate_runtime_testing)

@@ -33,7 +33,10 @@ constexpr Duration kSnapshotRetryInterval = std::chrono::minutes(10);
 constexpr Duration kRefusalsLastFrom = std::chrono::seconds(10);
 // A value may be in the log's two kinds of files, in the data and in the kept changes at once.
 constexpr int64_t kCopiesOfValue = 4;
+constexpr int64_t kCopiesInData = 2;
 constexpr int64_t kWriteOverheadBytes = 256;
+// Without this limit on their cost, a small disk would take only one touch at a time.
+constexpr int64_t kTouchUnitsMax = 2;
 constexpr int64_t kMeasureEveryBytesMax = int64_t{64} << 20;
 constexpr Duration kLastingAfter = std::chrono::seconds(4);
 constexpr Duration kBallastInterval = std::chrono::minutes(1);
@@ -137,6 +140,11 @@ void DeleteStrayFiles(rocksdb::DB* db) {
   db->EnableFileDeletions(/*force=*/false).PermitUncheckedError();
 }
 
+std::shared_ptr<void> AddWhileHeld(std::shared_ptr<std::atomic<int64_t>> sum, int64_t bytes) {
+  *sum += bytes;
+  return {nullptr, [sum = std::move(sum), bytes](void*) { *sum -= bytes; }};
+}
+
 }  // namespace
 
 // Looks at the disk after each new file, because the output of Compact cannot be foreseen.
@@ -213,16 +221,14 @@ void DiskSpace::Measure() {
     return;
   }
   const int64_t taken = taken_;
-  applied_ = 0;
+  const int64_t applied = applied_;
   uint64_t in_memory = 0;
   uint64_t in_files = 0;
-  uint64_t compacting = 0;
   bool has_backlog = false;
   bool stuck_changes = false;
   for (Tracked& store : stores_) {
     in_memory += ReadRocksProperty(store.db, rocksdb::DB::Properties::kCurSizeAllMemTables);
     in_files += store.files->GetTotalSize();
-    compacting += store.forced ? 0 : BytesBeingCompacted(store.db);
     const bool is_behind = HasBacklog(store.db, *store.configured);
     const bool is_stuck = is_behind && BytesInFirstLevels(store.db) > CompactionBytesMax(store);
     stuck_changes |= store.stuck.exchange(is_stuck) != is_stuck;
@@ -234,11 +240,10 @@ void DiskSpace::Measure() {
   }
   memtable_bytes_ = static_cast<int64_t>(in_memory);
   room_ = static_cast<int64_t>(space.free_bytes) - memtable_bytes_;
-  // A compaction was promised its room when it began, and later writes must not take that.
-  taken_before_ =
-      taken + std::max<int64_t>(static_cast<int64_t>(compacting) - (kLevelUnits[2] * unit_), 0);
-  taken_ -= taken;
   capacity_ = static_cast<int64_t>(space.free_bytes + in_files);
+  taken_before_ = taken + RoomOfCompactions();
+  taken_ -= taken;
+  applied_ -= applied;
   const bool was_short = state().level != DiskLevel::kHasRoom;
   const bool unit_changes = std::abs(DiskUnitFor(capacity_) - unit_) > unit_ / 4;
   unit_ = unit_changes ? DiskUnitFor(capacity_) : unit_.load();
@@ -258,6 +263,16 @@ void DiskSpace::Measure() {
       !resize_scheduled_.exchange(true)) {
     runtime_.background->Post([this] { Resize(); });
   }
+}
+
+// A compaction was promised its room when it began. No later write may take that, not even a delete
+// or a follower's append: the disk would fill, and the next write would fail its store.
+int64_t DiskSpace::RoomOfCompactions() const {
+  uint64_t bytes = 0;
+  for (const Tracked& store : stores_) {
+    bytes += IsOverHalfFull() && !store.forced ? BytesBeingCompacted(store.db) : 0;
+  }
+  return std::max<int64_t>(static_cast<int64_t>(bytes) - (kLevelUnits[2] * unit_), 0);
 }
 
 // A compaction may move all blobs, but RocksDB does not count them when it checks for room.
@@ -291,7 +306,7 @@ void DiskSpace::SetLevel(int64_t room, int64_t unit) {
 
 uint64_t DiskSpace::CompactionBytesMax(const Tracked& store) const {
   const auto quarter =
-      static_cast<uint64_t>(std::max<int64_t>(room_ - (kLevelUnits[2] * unit_), 0) / 4);
+      static_cast<uint64_t>(std::max<int64_t>(room_ - applying_ - (kLevelUnits[2] * unit_), 0) / 4);
   return &store == &stores_[static_cast<size_t>(Store::kData)] ? 3 * quarter : quarter;
 }
 
@@ -370,7 +385,8 @@ DiskSpace::Fit DiskSpace::Take(Use use, size_t bytes) {
   if (left < 0) {
     return Fit::kNo;
   }
-  const bool fits = left >= taken_ + taken_before_ + (use <= Use::kValue ? reserved_->load() : 0);
+  const bool fits = left >= taken_ + taken_before_ + applying_ + applied_ +
+                                (use <= Use::kValue ? reserved_->load() : 0);
   if (!fits || taken_.fetch_add(cost) + cost >= std::min(2 * unit, kMeasureEveryBytesMax)) {
     Refresh();
   }
@@ -378,9 +394,28 @@ DiskSpace::Fit DiskSpace::Take(Use use, size_t bytes) {
 }
 
 std::shared_ptr<void> DiskSpace::Reserve(size_t bytes) {
-  const int64_t cost = kCopiesOfValue * static_cast<int64_t>(bytes);
-  *reserved_ += cost;
-  return {nullptr, [reserved = reserved_, cost](void*) { *reserved -= cost; }};
+  return AddWhileHeld(reserved_, kCopiesOfValue * static_cast<int64_t>(bytes));
+}
+
+// Most touches are far below their limit, so they hold back only each other.
+bool DiskSpace::AdmitTouch(size_t bytes_max, std::shared_ptr<void>* held) {
+  if (!IsOverHalfFull()) {
+    return true;
+  }
+  if (*touching_ > room_ - (kDiskUnitsForSnapshots * unit_)) {
+    return false;
+  }
+  *held = AddWhileHeld(touching_, std::min(kCopiesOfValue * static_cast<int64_t>(bytes_max),
+                                           kTouchUnitsMax * unit_));
+  return true;
+}
+
+void DiskSpace::CountUnapplied(Unapplied now, Unapplied* counted) {
+  if (now.applying != counted->applying || now.proposed != counted->proposed) {
+    applying_ += kCopiesInData * (now.applying - counted->applying);
+    *reserved_ += kCopiesInData * (now.proposed - counted->proposed);
+    *counted = now;
+  }
 }
 
 void DiskSpace::NoteApplied(size_t bytes) {
@@ -402,9 +437,9 @@ absl::Status DiskSpace::CheckSnapshotFits(ReplicaId replica, uint64_t written, u
       std::max(written + bytes, known == too_large_.end() ? 0 : known->second.first);
   // A small one, such as that of the cluster state, counts like the entries that it stands for.
   const Use use = size <= static_cast<uint64_t>(unit_) ? Use::kFollower : Use::kValue;
-  const uint64_t needed =
-      size - written +
-      static_cast<uint64_t>((kUseUnits[static_cast<size_t>(use)] * unit_) + memtable_bytes_);
+  const uint64_t needed = size - written +
+                          static_cast<uint64_t>((kUseUnits[static_cast<size_t>(use)] * unit_) +
+                                                memtable_bytes_ + applying_);
   if (space.free_bytes >= needed) {
     refusals_.erase(replica);
     return absl::OkStatus();
@@ -434,7 +469,7 @@ std::set<uint64_t> DiskSpace::ReplicasWithoutRoom() {
 bool DiskSpace::IsOutOfRoom() const {
   const VolumeSpace space = SpaceOfVolume(env_, options_.folder);
   return space.total_bytes != 0 &&
-         std::cmp_less(space.free_bytes, memtable_bytes_ + watchdog_bytes_);
+         std::cmp_less(space.free_bytes, memtable_bytes_ + applying_ + watchdog_bytes_);
 }
 
 absl::Status DiskSpace::Compact(Store store, const std::string& begin, const std::string& end,
@@ -513,7 +548,7 @@ bool DiskSpace::NeedsSpace() const {
 }
 
 bool DiskSpace::IsOverHalfFull() const {
-  return unit_ != 0 && room_ - (kLevelUnits[0] * unit_) < capacity_ / 2;
+  return unit_ != 0 && room_ - applying_ - (kLevelUnits[0] * unit_) < capacity_ / 2;
 }
 
 }  // namespace quorate

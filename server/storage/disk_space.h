@@ -43,6 +43,12 @@ class DiskSpace {
     uint64_t ballast_bytes_max = 0;
   };
 
+  // The bytes in a replica's log that have yet to reach the data store.
+  struct Unapplied {
+    int64_t applying = 0;  // the apply loop is at work on them, so all writes can wait for it
+    int64_t proposed = 0;  // they wait for a majority, so appends must not wait for them in turn
+  };
+
   // Deletes the ballast, since the stores may need its space to open. Blocks on the disk.
   DiskSpace(const Runtime& runtime, Options options);
   ~DiskSpace();
@@ -59,6 +65,11 @@ class DiskSpace {
   [[nodiscard]] Fit Take(Use use, size_t bytes);
   // Keeps room for a write that reaches the disk slowly, for as long as the result lives.
   [[nodiscard]] std::shared_ptr<void> Reserve(size_t bytes);
+  // Limits the commands in flight that rewrite up to `bytes_max` of values without carrying them.
+  // Returns false if this one must wait. Otherwise it counts for as long as `*held` lives.
+  [[nodiscard]] bool AdmitTouch(size_t bytes_max, std::shared_ptr<void>* held);
+  // Keeps room for `now` in place of `*counted`, which it updates.
+  void CountUnapplied(Unapplied now, Unapplied* counted);
   // Reports a write to the data store, which may be far larger than its command.
   void NoteApplied(size_t bytes);
   // Returns an error if a file for an incoming replica may not grow by `bytes`, or if an earlier
@@ -91,6 +102,7 @@ class DiskSpace {
   };
 
   void Measure();
+  [[nodiscard]] int64_t RoomOfCompactions() const;
   [[nodiscard]] bool HasRoomForBlobs() const;
   void SetLevel(int64_t room, int64_t unit);
   [[nodiscard]] uint64_t CompactionBytesMax(const Tracked& store) const;
@@ -117,9 +129,11 @@ class DiskSpace {
   std::atomic<int64_t> room_{0};
   // The cost of the writes since then, and of those just before, which may not have shown yet.
   std::atomic<int64_t> taken_{0};
-  std::atomic<int64_t> taken_before_{0};
+  std::atomic<int64_t> taken_before_{0};  // includes RoomOfCompactions
   const std::shared_ptr<std::atomic<int64_t>> reserved_ = std::make_shared<std::atomic<int64_t>>(0);
-  std::atomic<int64_t> applied_{0};
+  const std::shared_ptr<std::atomic<int64_t>> touching_ = std::make_shared<std::atomic<int64_t>>(0);
+  std::atomic<int64_t> applying_{0};
+  std::atomic<int64_t> applied_{0};         // since the last measurement
   std::atomic<int64_t> watchdog_bytes_{0};  // Compact must leave this much; 0: it does not run
   std::atomic<DiskState> state_;
   std::atomic<bool> measure_scheduled_{false};

@@ -60,6 +60,11 @@ uint64_t GroupLog::ByteSize() const {
   return sizes_.total();
 }
 
+uint64_t GroupLog::BytesAfter(LogIndex index) const {
+  const MutexLock lock(&mutex_);
+  return sizes_.BytesAfter(index);
+}
+
 LogIndex GroupLog::LastBefore(uint64_t bytes) const {
   MutexLock lock(&mutex_);
   return sizes_.LastBefore(bytes);

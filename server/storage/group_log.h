@@ -52,6 +52,7 @@ class GroupLog final : public raft::LogStorage {
   [[nodiscard]] ReplicaId replica() const { return replica_; }
   // Returns the stored size of all entries, as LogSizes estimates it. Any thread.
   [[nodiscard]] uint64_t ByteSize() const;
+  [[nodiscard]] uint64_t BytesAfter(raft::LogIndex index) const;
   // Returns the index to truncate up to in order to keep about `bytes`, or zero. Any thread.
   [[nodiscard]] raft::LogIndex LastBefore(uint64_t bytes) const;
   // Returns the membership at `index`, which must not be below CompactedIndex(). Any thread.

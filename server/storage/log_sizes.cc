@@ -16,12 +16,14 @@ uint64_t LogSizes::Run::Share(uint64_t entries) const {
 
 void LogSizes::Append(raft::LogIndex index, uint64_t bytes) {
   total_ += bytes;
+  const uint64_t end_offset = (runs_.empty() ? 0 : runs_.back().end_offset) + bytes;
   if (runs_.empty() || runs_.back().bytes + bytes > kRunBytes) {
-    runs_.push_back({.first = index, .last = index, .bytes = bytes});
+    runs_.push_back({.first = index, .last = index, .bytes = bytes, .end_offset = end_offset});
     return;
   }
   runs_.back().last = index;
   runs_.back().bytes += bytes;
+  runs_.back().end_offset = end_offset;
 }
 
 void LogSizes::CutFrom(raft::LogIndex first) {
@@ -36,6 +38,7 @@ void LogSizes::CutFrom(raft::LogIndex first) {
   const uint64_t gone = run.Share(run.last.value() - first.value() + 1);
   run.last = first.Previous();
   run.bytes -= gone;
+  run.end_offset -= gone;
   total_ -= gone;
 }
 
@@ -77,6 +80,15 @@ raft::LogIndex LogSizes::LastThatFits(raft::LogIndex first, uint64_t bytes) cons
     last = run->last;
   }
   return last;
+}
+
+uint64_t LogSizes::BytesAfter(raft::LogIndex index) const {
+  const auto run = std::ranges::upper_bound(runs_, index, {}, &Run::last);
+  if (run == runs_.end()) {
+    return 0;
+  }
+  return runs_.back().end_offset - run->end_offset +
+         run->Share(std::min(run->count(), run->last.value() - index.value()));
 }
 
 raft::LogIndex LogSizes::LastBefore(uint64_t bytes) const {

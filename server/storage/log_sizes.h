@@ -21,6 +21,7 @@ class LogSizes {
   void Clear();
 
   [[nodiscard]] uint64_t total() const { return total_; }
+  [[nodiscard]] uint64_t BytesAfter(raft::LogIndex index) const;
   // Returns the index to truncate up to in order to keep about `bytes`, or zero.
   [[nodiscard]] raft::LogIndex LastBefore(uint64_t bytes) const;
   // Returns the last index of a read of `bytes` from `first`, which must be in the log. The result
@@ -32,6 +33,7 @@ class LogSizes {
     raft::LogIndex first;
     raft::LogIndex last;
     uint64_t bytes = 0;
+    uint64_t end_offset = 0;  // that of the run before, plus `bytes`
 
     [[nodiscard]] uint64_t count() const { return last.value() - first.value() + 1; }
     // Estimates the size of `entries` of the run's entries.

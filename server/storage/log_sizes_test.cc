@@ -77,5 +77,18 @@ TEST(LogSizesTest, LeavesOutLargeEntriesThatDoNotFit) {
   EXPECT_GE(sizes.LastThatFits(LogIndex(11), 10'000), LogIndex(110));
 }
 
+TEST(LogSizesTest, CountsTheBytesAfterAnIndexThroughTruncations) {
+  LogSizes sizes;
+  for (uint64_t index = 1; index <= 300; ++index) {
+    sizes.Append(raft::LogIndex(index), 1000);
+  }
+  sizes.DropTo(raft::LogIndex(70));
+  sizes.CutFrom(raft::LogIndex(251));
+  sizes.Append(raft::LogIndex(251), 100'000);
+  EXPECT_EQ(sizes.BytesAfter(raft::LogIndex(0)), sizes.total());
+  EXPECT_EQ(sizes.BytesAfter(raft::LogIndex(100)), 250'000);
+  EXPECT_EQ(sizes.BytesAfter(raft::LogIndex(251)), 0);
+}
+
 }  // namespace
 }  // namespace quorate

@@ -201,7 +201,7 @@ std::optional<Refusal> Group::WhyNotServed() const {
                  .leader_node = leader};
 }
 
-std::optional<Refusal> Group::WhyNotWritten(const WriteRequest& write) const {
+std::optional<Refusal> Group::WhyNotWritten(WriteRequest& write) const {
   if (auto refusal = WhyNotServed(); refusal || BypassesLimits(write.command())) {
     // A backup begins with a probe, and should learn why that would never be committed.
     const bool is_probe = write.command().has_pause() &&
@@ -358,6 +358,7 @@ void Group::OnApplied(AppliedNotice notice, MonotonicTime now) {
   }
   times_.Applied(notice.last_stamp);
   if (!notice.index.IsZero()) {  // zero: the notice comes from FinishLate
+    applied_ = notice.index;
     before_chunks_ = notice.before_chunks;
     expiry_.OnApplied({.index = notice.index, .due_at = notice.due_at, .due_left = notice.due_left},
                       now);
@@ -391,6 +392,7 @@ void Group::SetFault(std::string fault, bool damaged, MonotonicTime now) {
 
 void Group::Stop(const Refusal& refusal) {
   stopped_ = true;
+  CountUnapplied();
   publisher_.Withdraw();
   snapshots_.Stop();
   log_compaction_.Stop();
@@ -424,6 +426,7 @@ void Group::Flush(MonotonicTime now, TurnOutput* out) {
   }
   EmitReads(now, out);
   log_compaction_.Flush(out);
+  CountUnapplied();
   // Do this before any message is sent: the lease must be gone before a vote for another leaves.
   publisher_.PublishLease(spec_,
                           fault_.empty() && IsLeader() ? node_.CurrentLease(now) : std::nullopt);

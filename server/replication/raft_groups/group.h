@@ -117,16 +117,17 @@ class Group : public std::enable_shared_from_this<Group> {
   [[nodiscard]] bool MustStayAwake() const;
   // These keep the disk from filling (group_space.cc).
   void TruncateLog(raft::RaftStatus status, MonotonicTime now);
+  void CountUnapplied();
   [[nodiscard]] bool IsExhausted(NodeId node) const;
   [[nodiscard]] bool TakeSpace(const raft::Message& message) const;
-  [[nodiscard]] std::optional<Refusal> TakeSpace(const WriteRequest& write) const;
+  [[nodiscard]] std::optional<Refusal> TakeSpace(WriteRequest& write) const;
   [[nodiscard]] std::optional<Refusal> WhyNoMajorityBelow(DiskLevel level, size_t bytes) const;
   void SetFault(std::string fault, bool damaged, MonotonicTime now);
   void OnRoleChanged();
 
   // These return why a request cannot be served here now, or nullopt if it can.
   [[nodiscard]] std::optional<Refusal> WhyNotServed() const;
-  [[nodiscard]] std::optional<Refusal> WhyNotWritten(const WriteRequest& write) const;
+  [[nodiscard]] std::optional<Refusal> WhyNotWritten(WriteRequest& write) const;
   [[nodiscard]] std::optional<Refusal> WhyNoMoreReads() const;
   void ReadApplied(std::shared_ptr<ReadRequest> request);
   // Makes `blocked` wait, and starts again the requests whose locks are gone (group_locks.cc).
@@ -194,6 +195,8 @@ class Group : public std::enable_shared_from_this<Group> {
   SampledEntries samples_;
   // The last entry that went to the apply loop.
   raft::LogIndex handed_over_;
+  raft::LogIndex applied_ = handed_over_;
+  DiskSpace::Unapplied unapplied_;
   std::optional<raft::LogIndex> before_chunks_;  // see ReplicaState::IndexBeforeChunks
 };
 

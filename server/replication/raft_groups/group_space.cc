@@ -1,6 +1,7 @@
 // The methods of Group that keep its writes and its log within the disk's space.
 #include <algorithm>
 
+#include "server/replication/applying/batch_writes.h"
 #include "server/replication/applying/command_chunks.h"
 #include "server/replication/applying/command_keys.h"
 #include "server/replication/feature_level.h"
@@ -89,6 +90,19 @@ bool Group::IsExhausted(NodeId node) const {
          ImpairmentOf(*impaired_, node).disk.level == DiskLevel::kExhausted;
 }
 
+// A committed entry cannot be refused, however late it is applied.
+void Group::CountUnapplied() {
+  DiskSpace::Unapplied now;
+  if (InService() && applied_ < handed_over_) {
+    now.applying = static_cast<int64_t>(log_->BytesAfter(before_chunks_.value_or(applied_)));
+  } else if (InService()) {
+    now.proposed = static_cast<int64_t>(log_->BytesAfter(applied_));
+  }
+  if (context_->space != nullptr) {
+    context_->space->CountUnapplied(now, &unapplied_);
+  }
+}
+
 // To drop a message is always safe. The leader sends the entries again.
 bool Group::TakeSpace(const raft::Message& message) const {
   const auto* const append = std::get_if<raft::AppendRequest>(&message.body);
@@ -120,7 +134,7 @@ std::optional<Refusal> Group::WhyNoMajorityBelow(DiskLevel level, size_t bytes) 
                    /*takes_deletes=*/!IsExhausted(without_room));
 }
 
-std::optional<Refusal> Group::TakeSpace(const WriteRequest& write) const {
+std::optional<Refusal> Group::TakeSpace(WriteRequest& write) const {
   const internal::v1::Command& command = write.command();
   // A move needs the fence, and a purge frees space.
   if (context_->space == nullptr || spec_.group.IsZero() || command.has_fence() ||
@@ -143,8 +157,15 @@ std::optional<Refusal> Group::TakeSpace(const WriteRequest& write) const {
     return NoSpaceOn(self_node_, /*is_lasting=*/false);
   }
   // A touch writes its value again, and must leave room for deletes.
-  const DiskSpace::Fit fit =
-      context_->space->Take(command.has_touch() ? Use::kValue : use, write.bytes());
+  const bool touches =
+      command.has_touch() ||
+      std::ranges::any_of(command.batch().steps(), &internal::v1::BatchStep::has_touch);
+  DiskSpace::Fit fit = context_->space->Take(touches ? Use::kValue : use, write.bytes());
+  // A conditional touch may renew a lock, and must not wait for the others.
+  if (fit == DiskSpace::Fit::kYes && touches && command.touch().condition().ByteSizeLong() == 0 &&
+      !context_->space->AdmitTouch(BatchWrites::kTouchedBytesMax, &write.reserved_space)) {
+    fit = DiskSpace::Fit::kLater;
+  }
   if (fit == DiskSpace::Fit::kYes) {
     return std::nullopt;
   }

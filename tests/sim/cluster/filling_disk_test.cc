@@ -90,6 +90,28 @@ TEST_P(FillingDiskTest, ValuesInChunksLeaveNoPartitionStuck) {
   WriteKeys(kExpiring, 16, "v");
 }
 
+TEST_P(FillingDiskTest, EntriesThatAreAppliedLateStillFit) {
+  kv::v1::RegisterBackupRequest job;  // so that each value is stored twice
+  job.set_job_id(1);
+  ASSERT_TRUE(Send(job).ok());
+  scheduler_.RunFor(2 * kSecond);
+  const auto& loops = cluster_.machine(3).runtime().apply;
+  for (Executor* const loop : loops) {
+    dynamic_cast<SimExecutor&>(*loop).Pause();
+  }
+  for (int key = 0; key * kValueBytes < kDiskBytes * 2 / 3; ++key) {
+    client_.core().Put(kExpiring, KeyOf(key), std::string(kValueBytes, 'v'), {.timeout = kSecond},
+                       [](const auto& /*put*/) {});
+    scheduler_.RunFor(std::chrono::milliseconds(5));
+  }
+  for (Executor* const loop : loops) {
+    dynamic_cast<SimExecutor&>(*loop).Resume();
+  }
+  scheduler_.RunFor(kSecond);
+  EXPECT_EQ(Disk(3).counts().writes_without_space, 0);
+  ExpectKeys("config", 4, "v");
+}
+
 TEST_P(FillingDiskTest, EndingABackupFreesItsChanges) {
   kv::v1::RegisterBackupRequest job;
   job.set_job_id(1);
@@ -258,6 +280,27 @@ TEST_P(SnapshotWithoutRoomTest, TheReplicaIsRebuiltInPlaceOfItsOldData) {
   ExpectKeys("config", 64, value);
 }
 
+using TouchOnFullDiskTest = FillingDiskTest;
+
+TEST_P(TouchOnFullDiskTest, TouchingAllKeysAtOnceLeavesRoomForDeletes) {
+  const int stored = Fill();
+  int touched = 0;
+  for (int key = 0; key < stored; ++key) {
+    client_.core().Touch(kExpiring, KeyOf(key),
+                         {.timeout = 10 * kSecond, .ttl = std::chrono::hours(1)},
+                         [&touched](const auto& touch) {
+                           touched += touch.ok() ? 1 : 0;
+                           EXPECT_NE(touch.outcome, client::Outcome::kUnknown) << touch.status;
+                         });
+  }
+  scheduler_.RunFor(15 * kSecond);
+  EXPECT_GT(touched, 0);
+  EXPECT_TRUE(Await<client::WriteResult>([&](auto done) {
+                client_.core().Delete(kExpiring, KeyOf(0), {.timeout = 10 * kSecond}, done);
+              }).ok());
+}
+
+INSTANTIATE_TEST_SUITE_P(Raft, TouchOnFullDiskTest, ::testing::Values(client::Replication::kRaft));
 INSTANTIATE_TEST_SUITE_P(Raft, SnapshotWithoutRoomTest,
                          ::testing::Values(client::Replication::kRaft));
 

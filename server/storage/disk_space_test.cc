@@ -1,0 +1,130 @@
+#include "server/storage/disk_space.h"
+
+#include <gtest/gtest.h>
+#include <rocksdb/db.h>
+#include <rocksdb/listener.h>
+
+#include <functional>
+#include <utility>
+#include <vector>
+
+#include "common/testing/manual_loops.h"
+#include "server/runtime/volume.h"
+#include "server/storage/data_store.h"
+#include "server/storage/log_store.h"
+#include "server/storage/space_reclaimer.h"
+#include "server/storage/test_folder.h"
+
+namespace quorate {
+namespace {
+
+constexpr uint64_t kUnit = DiskUnitFor(0);
+
+// Real files, on a volume whose free space the test sets.
+struct FakeVolume final : rocksdb::EnvWrapper, SizedVolumes {
+  FakeVolume() : EnvWrapper(Default()) {}
+  [[nodiscard]] VolumeSpace SpaceAt(const std::string& /*directory*/) const override {
+    return {.total_bytes = kDiskUnitsInCapacity * kUnit, .free_bytes = free_units * kUnit};
+  }
+
+  std::atomic<uint64_t> free_units = kDiskUnitsInCapacity;
+};
+
+struct CompactionHook final : rocksdb::EventListener {
+  void OnCompactionBegin(rocksdb::DB* /*db*/, const rocksdb::CompactionJobInfo& /*job*/) override {
+    on_begin();
+  }
+
+  std::function<void()> on_begin;
+};
+
+class DiskSpaceTest : public testing::Test {
+ protected:
+  using Fit = DiskSpace::Fit;
+  using Use = DiskSpace::Use;
+  static constexpr ReplicaId kReplica{7};
+
+  DiskSpaceTest() { space_.Start(log_->rocks(), data_->rocks()); }
+
+  Runtime FakeRuntime() {
+    Runtime runtime;
+    runtime.clock = &time_;
+    runtime.log_writer = runtime.background = &loop_;
+    runtime.env = &volume_;
+    return runtime;
+  }
+  void Adjust(rocksdb::Options& options) {
+    options.compression = options.bottommost_compression = rocksdb::kNoCompression;
+    options.compression_per_level.clear();
+    options.listeners.push_back(compactions_);
+  }
+  // Writes one file, with a value and its change.
+  void Write(uint64_t stamp, uint64_t units, uint64_t keeps_changes_after = 0) {
+    ApplyBatch batch;
+    const std::string value(units * kUnit, 'v');
+    batch.PutValue(kReplica, "k", {.version = Version::Make(1, stamp), .value = value});
+    internal::v1::ChangeRow row;
+    row.set_stamp(stamp);
+    row.add_changes()->set_value(value);
+    batch.PutChanges(kReplica, row);
+    internal::v1::ReplicaMeta meta;
+    meta.set_applied_index(stamp);
+    meta.mutable_history()->set_after_stamp(keeps_changes_after);
+    batch.PutMeta(kReplica, meta);
+    ASSERT_TRUE(data_->Apply(batch).ok());
+    ASSERT_TRUE(data_->Flush().ok());
+  }
+  void SetFreeUnits(uint64_t units) {
+    volume_.free_units = units;
+    space_.Refresh();
+    time_.RunFor(std::chrono::milliseconds(1));
+  }
+
+  TestFolder folder_;
+  ManualScheduler time_;
+  ManualLoop loop_{&time_};
+  FakeVolume volume_;
+  std::shared_ptr<CompactionHook> compactions_ = std::make_shared<CompactionHook>();
+  DiskSpace space_{FakeRuntime(), {.folder = folder_.Sub("")}};
+  std::unique_ptr<LogStore> log_ =
+      LogStore::Open({.path = folder_.Sub("log"), .space = &space_}).value();
+  std::unique_ptr<DataStore> data_ =
+      DataStore::Open({.path = folder_.Sub("data"),
+                       .adjust = [this](rocksdb::Options& options) { Adjust(options); },
+                       .space = &space_})
+          .value();
+};
+
+TEST_F(DiskSpaceTest, WritesLeaveTheRoomOfARunningCompaction) {
+  ASSERT_TRUE(data_->rocks()->SetOptions({{"disable_auto_compactions", "true"}}).ok());
+  Write(/*stamp=*/1, /*units=*/6);
+  Write(/*stamp=*/2, /*units=*/6);
+  const auto try_writes = [this] {
+    SetFreeUnits(22);
+    return std::vector{space_.Take(Use::kValue, 1), space_.Take(Use::kFollower, 1)};
+  };
+  std::vector<Fit> meanwhile;
+  compactions_->on_begin = [&] { meanwhile = try_writes(); };
+  ASSERT_TRUE(data_->rocks()->CompactRange({}, nullptr, nullptr).ok());
+  EXPECT_EQ(meanwhile, std::vector(2, Fit::kLater));
+  EXPECT_EQ(try_writes(), std::vector(2, Fit::kYes));
+}
+
+TEST_F(DiskSpaceTest, AFullDiskCompactsChangesOnlyOnceTheyAreDropped) {
+  ASSERT_TRUE(data_->rocks()->SetOptions({{"disable_auto_compactions", "true"}}).ok());
+  const auto count = std::make_shared<std::atomic<int>>(0);
+  compactions_->on_begin = [count] { ++*count; };
+  Write(/*stamp=*/1000, /*units=*/2, /*keeps_changes_after=*/1);
+  SetFreeUnits(15);
+  SpaceReclaimer reclaimer(
+      {.clock = &time_, .loop = &loop_, .data = data_.get(), .log = log_.get(), .space = &space_});
+  time_.RunFor(2 * SpaceReclaimer::kPollInterval);
+  EXPECT_EQ(*count, 0);
+  Write(/*stamp=*/3'000'000, /*units=*/0, /*keeps_changes_after=*/2'000'000);
+  time_.RunFor(2 * SpaceReclaimer::kPollInterval);
+  EXPECT_GT(*count, 0);
+  reclaimer.Stop();
+}
+
+}  // namespace
+}  // namespace quorate
