@@ -108,14 +108,18 @@ void ReplicaSet::RemoveOrphans() {
   }
 }
 
-void ReplicaSet::BeginReplica(const ReplicaSpec& spec) const {
+void ReplicaSet::BeginReplica(const ReplicaSpec& spec) {
   const std::shared_ptr<Worker>& worker = WorkerOf(spec.group);
   ++context_->starting;
   // Copy on the background loop, so that running replicas are not blocked.
   const auto taken_over = std::make_shared<absl::Status>();
   if (!spec.recovered_from.IsZero()) {
-    worker->applier().PostBackground(
-        [context = context_, spec, taken_over] { *taken_over = TakeOver(*context, spec); });
+    worker->applier().PostBackground([self = shared_from_this(), spec, taken_over] {
+      *taken_over = TakeOver(*self->context_, spec);
+      if (absl::IsUnavailable(*taken_over)) {
+        self->RetryTakeOverLater(spec);
+      }
+    });
   }
   PostInOrder(spec, [context = context_, worker, spec, taken_over] {
     auto recovered = taken_over->ok() ? RecoverReplica(*context, spec) : *taken_over;
@@ -127,6 +131,25 @@ void ReplicaSet::BeginReplica(const ReplicaSpec& spec) const {
       }
     }));
   });
+}
+
+// A compaction may have held the disk space that the copy needs, or an operator may add some.
+void ReplicaSet::RetryTakeOverLater(const ReplicaSpec& spec) {
+  constexpr Duration kRetryInterval = std::chrono::seconds(5);
+  const Runtime& runtime = context_->runtime;
+  runtime.background->PostAt(
+      runtime.clock->Now() + kRetryInterval, [weak = weak_from_this(), spec] {
+        const std::shared_ptr<ReplicaSet> self = weak.lock();
+        if (self == nullptr) {
+          return;
+        }
+        const MutexLock lock(&self->mutex_);
+        const auto found = self->entries_.find(spec.group);
+        if (!self->stopped_ && found != self->entries_.end() && !found->second.removing &&
+            found->second.spec.self == spec.self) {
+          self->BeginReplica(found->second.spec);
+        }
+      });
 }
 
 void ReplicaSet::PostInOrder(const ReplicaSpec& spec, Task task) const {

@@ -41,7 +41,8 @@ class ReplicaSet : public std::enable_shared_from_this<ReplicaSet> {
     return workers_[group.value() % workers_.size()];
   }
   void PostInOrder(const ReplicaSpec& spec, Task task) const;
-  void BeginReplica(const ReplicaSpec& spec) const;
+  void BeginReplica(const ReplicaSpec& spec);
+  void RetryTakeOverLater(const ReplicaSpec& spec);
   void UpdateReplica(ReplicaSpec& known, ReplicaSpec spec) const;
   void BeginRemoval(const ReplicaSpec& spec);
   // These two run on the background loop. Orphans are stored replicas that no spec mentions:

@@ -19,6 +19,9 @@ void Worker::AddGroup(const ReplicaSpec& spec, RecoveredReplica replica) {
   if (poisoned_ || groups_.contains(spec.group)) {
     return;
   }
+  if (broken_.contains(spec.group)) {
+    RemoveGroup(spec.group);  // an earlier attempt failed
+  }
   switch (context_->rollback_check.Judge(spec,
                                          replica.log->ConfigurationAt(replica.log->LastIndex()))) {
     case StartVerdict::kHeld:

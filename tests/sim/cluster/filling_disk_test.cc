@@ -280,6 +280,36 @@ TEST_P(SnapshotWithoutRoomTest, TheReplicaIsRebuiltInPlaceOfItsOldData) {
   ExpectKeys("config", 64, value);
 }
 
+using RecoveryWithoutRoomTest = FillingDiskTest;
+
+TEST_P(RecoveryWithoutRoomTest, ThePartitionReturnsOnceItsCopyFits) {
+  const std::string value(kValueBytes, 'v');
+  WriteKeys(kExpiring, 384, value);
+  Disk(3).LeaveFree(1500 << 10);
+  scheduler_.RunFor(kSecond);
+  for (const client::ReplicaStatus& replica : ReplicasOn(3, kExpiring)) {
+    kv::v1::RecoverPartitionRequest recover;
+    recover.set_keyspace(kExpiring);
+    recover.set_partition(replica.partition);
+    recover.set_from_node(IdOn(3));
+    recover.set_incarnation(replica.incarnation);
+    recover.set_accept_loss(true);
+    (void)Send(recover);  // the meta leader refuses those that it leads
+  }
+  scheduler_.RunFor(12 * kSecond);
+  EXPECT_THAT(HealthText(), ::testing::HasSubstr("NO REPLICA"));
+  Disk(3).LeaveFree(std::nullopt);
+  for (uint32_t machine = 1; machine <= 3; ++machine) {
+    Disk(machine).SetSize(4 * kDiskBytes);
+  }
+  ExpectKeys(kExpiring, 384, value);
+  scheduler_.RunFor(20 * kSecond);
+  EXPECT_THAT(HealthText(), ::testing::StartsWith("healthy"));
+}
+
+INSTANTIATE_TEST_SUITE_P(Raft, RecoveryWithoutRoomTest,
+                         ::testing::Values(client::Replication::kRaft));
+
 using TouchOnFullDiskTest = FillingDiskTest;
 
 TEST_P(TouchOnFullDiskTest, TouchingAllKeysAtOnceLeavesRoomForDeletes) {
