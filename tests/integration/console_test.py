@@ -231,6 +231,7 @@ class ConsoleTest(BrowserTest):
             self.go("/keys/notes/" + key)
             self.see(start, "pre")
         self.assertLess(len(self.texts("pre")[0]), 2_000_000)
+        self.assertEqual(self.browser.execute_script("return document.querySelector('pre code').childNodes.length"), 1)
         self.assert_no_page_error()
 
     def test_any_key_has_a_link_and_hides_no_character(self):

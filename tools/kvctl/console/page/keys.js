@@ -14,7 +14,6 @@ function valueBlock(value, title) {
     isFormatted = on;
     toggle.setAttribute("aria-pressed", String(on));
     block.replaceChildren(h("code", {}, on ? visible(json, "json") : visible(value.text, "value")));
-    block.normalize();
   }
   format(json !== "");
   const remarks = [value.size, value.binary && ", not text", value.cut && "; only the beginning is shown"];

@@ -18,13 +18,19 @@ const mark = (label, text) => h("span", { class: "escape", "data-label": label }
  * @type {(text: string, kind: "key" | "value" | "json") => Content}
  */
 export function visible(text, kind) {
-  return text.split(UNSEEN).map((part, i, parts) => {
+  const pieces = text.split(UNSEEN).flatMap((part, i, parts) => {
     const isLayout = part === "\n" || (!parts[i - 1] && parts[i - 2] === "\n");
     const partsWords = part === " " && parts[i - 1] && parts[i + 1];
     if (i % 2 === 0 || (kind === "json" && isLayout) || (kind !== "key" && partsWords)) return part;
     if (part.startsWith(" ")) return h("span", { class: "space" }, part);
     return part === "\n" ? [mark(escaped(part)), part] : mark([...part].map(escaped).join(""), part);
   });
+  // A text node for each piece of a large value would freeze the page.
+  /** @type {(string | Element)[]} */
+  const joined = [];
+  for (const piece of pieces)
+    joined.push(typeof piece === "string" && typeof joined.at(-1) === "string" ? joined.pop() + piece : piece);
+  return joined;
 }
 
 /** @type {(key: string) => string} */
