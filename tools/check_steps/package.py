@@ -153,8 +153,17 @@ def check_backup(one):
     url = os.path.join(PLACE, "backups")
     settings.update(BACKUP_URL=url, KVCTL_ENDPOINTS=one.nodes[0].address)
     unit = unpacked_text("lib/systemd/system/quorate-backup.service")
-    if "Restart=on-failure" not in unit:
-        fail("the backup unit gives up on a node that is still starting")
+    one.nodes[0].stop()
+    program, *arguments = shlex.split(re.findall(r"^ExecStartPre=-(.*)", unit, re.MULTILINE)[0])
+    waiting = subprocess.Popen([UNPACKED + program, *arguments], env=settings)
+    try:
+        with contextlib.suppress(subprocess.TimeoutExpired):
+            waiting.wait(12)  # longer than kvctl's default timeout
+        one.nodes[0].start()
+        if waiting.wait(cluster.PATIENCE_S) != 0:
+            fail("the backup unit gives up on a node that is still starting")
+    finally:
+        waiting.kill()
     for command in re.findall(r"^ExecStart=(.*)", unit, re.MULTILINE):
         words = shlex.split(string.Template(command).substitute(settings, BACKUP_ARGUMENTS=""))
         run(UNPACKED + words[0], *words[1:], env=settings)
