@@ -16,6 +16,9 @@
 namespace quorate::sim {
 namespace {
 
+// RocksDB sleeps before it schedules a compaction again that did not fit.
+thread_local Duration* t_slept_in_job = nullptr;
+
 class SimSystemClock final : public rocksdb::SystemClock {
  public:
   explicit SimSystemClock(const SimClock* clock) : clock_(clock) {}
@@ -25,7 +28,11 @@ class SimSystemClock final : public rocksdb::SystemClock {
   uint64_t NowNanos() override {
     return static_cast<uint64_t>(clock_->Now().time_since_epoch().count());
   }
-  void SleepForMicroseconds(int /*micros*/) override {}
+  void SleepForMicroseconds(int micros) override {
+    if (t_slept_in_job != nullptr) {
+      *t_slept_in_job += std::chrono::microseconds(micros);
+    }
+  }
   rocksdb::Status GetCurrentTime(int64_t* seconds) override {
     *seconds = clock_->WallNow() / 1'000'000;
     return rocksdb::Status::OK();
@@ -71,13 +78,15 @@ void SimEnv::Resume() {
 
 void SimEnv::Schedule(void (*function)(void*), void* argument, Priority priority, void* tag,
                       void (*unschedule)(void*)) {
-  jobs_.push_back({function, argument, priority, tag, unschedule});
-  ScheduleMoment();
+  const Duration after =
+      priority == LOW && t_slept_in_job != nullptr ? *t_slept_in_job : Duration();
+  jobs_.push_back({function, argument, priority, tag, unschedule, scheduler_->Now() + after});
+  ScheduleMoment(after);
 }
 
-void SimEnv::ScheduleMoment() {
-  scheduler_->After(UniformDuration(random_, kJobDelayMin, kJobDelayMax), "rocksdb/job", node_,
-                    [self = self_] {
+void SimEnv::ScheduleMoment(Duration after) {
+  scheduler_->After(after + UniformDuration(random_, kJobDelayMin, kJobDelayMax), "rocksdb/job",
+                    node_, [self = self_] {
                       SimEnv* const env = *self;
                       if (env == nullptr || env->killed_) {
                         return;
@@ -85,7 +94,7 @@ void SimEnv::ScheduleMoment() {
                       if (env->paused_) {
                         ++env->missed_while_paused_;
                       } else {
-                        env->RunOneJob();
+                        env->RunOneJob(/*flushes_first=*/false, env->scheduler_->Now());
                       }
                     });
 }
@@ -117,12 +126,15 @@ unsigned int SimEnv::GetThreadPoolQueueLen(Priority priority) const {
   return count;
 }
 
-bool SimEnv::RunOneJob(bool flushes_first) {
-  if (jobs_.empty()) {
+bool SimEnv::RunOneJob(bool flushes_first, MonotonicTime due_by) {
+  const size_t due = jobs_.size() - std::ranges::partition(jobs_, [due_by](const Job& job) {
+                                      return job.not_before <= due_by;
+                                    }).size();
+  if (due == 0) {
     return false;
   }
   // Flushes and compactions come from pools of several threads: any may be first.
-  auto chosen = jobs_.begin() + static_cast<ptrdiff_t>(UniformBelow(random_, jobs_.size()));
+  auto chosen = jobs_.begin() + static_cast<ptrdiff_t>(UniformBelow(random_, due));
   if (flushes_first) {
     const auto flush = std::find_if(jobs_.begin(), jobs_.end(),
                                     [](const Job& job) { return job.priority == HIGH; });
@@ -138,7 +150,10 @@ bool SimEnv::RunOneJob(bool flushes_first) {
   // Not on the caller's thread, which may be inside RocksDB with thread-local state of its own.
   std::thread thread([&job] {
     BecomeSimulationThread();
+    Duration slept{};
+    t_slept_in_job = &slept;
     job.function(job.argument);
+    t_slept_in_job = nullptr;
   });
   thread.join();
   return true;

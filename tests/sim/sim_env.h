@@ -82,13 +82,14 @@ class SimEnv final : public rocksdb::EnvWrapper, public SizedVolumes, private Wa
     Priority priority;
     void* tag;
     void (*unschedule)(void*);
+    MonotonicTime not_before;  // unless somebody waits for it
   };
 
   // Flushes first: who installs a file waits for them, and compactions wait for who installs a
   // file.
   bool HelpOnce() override { return RunOneJob(/*flushes_first=*/true); }
-  void ScheduleMoment();
-  bool RunOneJob(bool flushes_first = false);
+  void ScheduleMoment(Duration after = {});
+  bool RunOneJob(bool flushes_first = false, MonotonicTime due_by = MonotonicTime::max());
 
   SimScheduler* const scheduler_;
   const SimDisk* const disk_;
