@@ -9,6 +9,7 @@
 #include <cstdio>
 #include <cstdlib>
 #include <ctime>
+#include <utility>
 #include <vector>
 
 namespace quorate::sim {
@@ -20,6 +21,7 @@ constexpr int64_t kSecondNs = 1'000'000'000;
 
 thread_local bool t_simulation_thread = false;
 thread_local bool t_helping = false;
+thread_local const std::function<void()>* t_advance = nullptr;
 // Of real waits, since anything last happened.
 thread_local int t_idle_slices = 0;
 
@@ -45,6 +47,14 @@ bool HelpOnce() {
 bool HelpInstead(pthread_mutex_t* mutex) {
   if (!t_simulation_thread || t_helping) {
     return false;
+  }
+  // The waits within `advance` are RocksDB's again.
+  if (const auto* const advance = std::exchange(t_advance, nullptr)) {
+    pthread_mutex_unlock(mutex);
+    (*advance)();
+    pthread_mutex_lock(mutex);
+    t_advance = advance;
+    return true;
   }
   // The helper's own locks and joins wait for real.
   t_helping = true;
@@ -108,6 +118,12 @@ void AddWaitHelper(WaitHelper* helper) { Helpers().push_back(helper); }
 void RemoveWaitHelper(WaitHelper* helper) { std::erase(Helpers(), helper); }
 
 void BecomeSimulationThread() { t_simulation_thread = true; }
+
+void RunBlockingCalls(const std::function<void()>& advance, const std::function<void()>& calls) {
+  t_advance = &advance;
+  calls();
+  t_advance = nullptr;
+}
 
 }  // namespace quorate::sim
 

@@ -10,6 +10,8 @@
 #ifndef TESTS_SIM_SIM_WAIT_H_
 #define TESTS_SIM_SIM_WAIT_H_
 
+#include <functional>
+
 namespace quorate::sim {
 
 // Someone who can run work that a waiting thread may be waiting for: a SimEnv.
@@ -26,6 +28,10 @@ void RemoveWaitHelper(WaitHelper* helper);
 
 // Says that the calling thread belongs to the simulation, for the rest of its life.
 void BecomeSimulationThread();
+
+// Runs blocking calls of the client library, between events. Whenever one of them would wait,
+// `advance` runs the simulation for a moment instead.
+void RunBlockingCalls(const std::function<void()>& advance, const std::function<void()>& calls);
 
 }  // namespace quorate::sim
 

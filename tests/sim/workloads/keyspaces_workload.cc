@@ -6,9 +6,11 @@
 #include <chrono>
 #include <utility>
 
+#include "quorate/keyspace.h"
 #include "tests/sim/cluster/by_time.h"
 #include "tests/sim/cluster/plan_words.h"
 #include "tests/sim/cluster/sim_backup.h"
+#include "tests/sim/sim_wait.h"
 #include "tools/kvctl/backup/backup_writer.h"
 #include "tools/kvctl/backup/restore.h"
 
@@ -32,6 +34,16 @@ Request Naming(const std::string& name) {
   return request;
 }
 
+// Returns the result of `call`, which may block on the keyspace that it is given.
+template <class Call>
+auto Blocking(kvctl::ClusterLink& link, const std::string& name, Call call) {
+  const client::Keyspace keyspace({&link.client(), [](auto* /*borrowed*/) {}}, name);
+  decltype(call(keyspace)) result;
+  RunBlockingCalls([&] { link.SleepUntil(link.Now() + std::chrono::milliseconds(1)); },
+                   [&] { result = call(keyspace); });
+  return result;
+}
+
 }  // namespace
 
 const std::vector<KeyspacesWorkload::Command>& KeyspacesWorkload::Commands() {
@@ -47,7 +59,9 @@ const std::vector<KeyspacesWorkload::Command>& KeyspacesWorkload::Commands() {
                                                 {"backup", 1, &Self::BackUp},
                                                 {"backup-all", 1, &Self::BackUpAll},
                                                 {"restore", 2, &Self::Restore},
-                                                {"clone", 1, &Self::Clone}};
+                                                {"clone", 1, &Self::Clone},
+                                                {"list", 1, &Self::List},
+                                                {"sweep", 1, &Self::Sweep}};
   return commands;
 }
 
@@ -349,6 +363,54 @@ absl::Status KeyspacesWorkload::Clone(kvctl::ClusterLink& link, Shop* shop) {
   });
 }
 
+absl::Status KeyspacesWorkload::List(kvctl::ClusterLink& link, Shop* shop) {
+  std::vector<std::string> keys;
+  for (const Stored& stored : shop->keys) {
+    if (stored.at + kKeyReadAfter <= context_.scheduler->Now()) {
+      keys.push_back(stored.key);
+    }
+  }
+  const auto got = Blocking(link, shop->name, [&](const auto& in) { return in.GetMany(keys); });
+  if (std::ranges::count(got.operations, client::Reason::kKeyNotFound, &client::Result::reason) >
+      0) {
+    Violate(fmt::format("GetMany called a stored key of {} absent", shop->name));
+  }
+  std::map<std::string, int> listed;
+  client::CursorPage page;
+  do {
+    page = Blocking(link, shop->name,
+                    [&](const auto& in) { return in.Page({}, page.cursor, {.limit = 7}); });
+    for (const client::ScanEntry& entry : page.entries) {
+      ++listed[entry.key];
+    }
+  } while (page.ok() && !page.cursor.empty());
+  for (const std::string& key : keys) {
+    if (page.ok() && listed[key] != 1) {
+      Violate(fmt::format("the pages of {} have {} {} times", shop->name, key, listed[key]));
+    }
+  }
+  return page.status;
+}
+
+absl::Status KeyspacesWorkload::Sweep(kvctl::ClusterLink& link, Shop* /*shop*/) {
+  const std::string kept = fmt::format("sweep/{}", ++keys_);
+  const std::map<std::string, std::string> pairs = {
+      {kept, "v"}, {kept + "/a", "v"}, {kept + "/b", "v"}};
+  const auto put = Blocking(link, kLedger, [&](const auto& in) { return in.PutMany(pairs); });
+  if (!put.ok()) {
+    return put.status;
+  }
+  link.SleepUntil(link.Now() + kKeyReadAfter);
+  const auto deleted =
+      Blocking(link, kLedger, [&](const auto& in) { return in.DeletePrefix(kept + "/"); });
+  for (const auto& [key, value] : pairs) {
+    if (key == kept || deleted.outcome != client::Outcome::kUnknown) {
+      swept_[key] = key == kept || !deleted.ok();
+    }
+  }
+  return deleted.status;
+}
+
 absl::Status KeyspacesWorkload::AddShop(
     const Shop& from, size_t keys,
     const std::function<absl::Status(const std::string& name)>& make) {
@@ -397,6 +459,11 @@ void KeyspacesWorkload::ReadEverything() {
     }
     const auto ledger = ReadWholeKeyspace(link, kLedger);
     CountRead(ledger.ok());
+    for (const auto& [key, stays] : swept_) {
+      if (ledger.ok() && ledger->contains(key) != stays) {
+        Violate(fmt::format("DeletePrefix has {} {}", stays ? "taken" : "left", key));
+      }
+    }
     for (size_t i = 0; i < payments_.size() && ledger.ok(); ++i) {
       const auto found = ledger->find(OrderKey(i));
       const std::string paid = found == ledger->end() ? "0" : found->second;

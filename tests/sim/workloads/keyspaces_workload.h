@@ -6,6 +6,7 @@
 //   retry N         the N-th payment once more, with its request id
 //   alter N, switch N, repartition N, cancel N, drop N, undrop N, purge N, erase N (a drop that
 //   keeps nothing), backup N, backup-all N, restore N, clone N      the operator's, client 1
+//   list N, sweep N the operator's too: the library's blocking calls on many keys
 //
 // Each run draws some of the operator's commands. A shop must keep each acknowledged key until it
 // is purged, and a restore or a clone must have those that were acknowledged before it was read. A
@@ -93,6 +94,10 @@ class KeyspacesWorkload final : public Workload {
   absl::Status BackUpAll(kvctl::ClusterLink& link, Shop* shop);
   absl::Status Restore(kvctl::ClusterLink& link, Shop* shop);
   absl::Status Clone(kvctl::ClusterLink& link, Shop* shop);
+  // Reads the shop's keys all at once, and page by page.
+  absl::Status List(kvctl::ClusterLink& link, Shop* shop);
+  // Puts keys into the ledger, and deletes them by their prefix.
+  absl::Status Sweep(kvctl::ClusterLink& link, Shop* shop);
 
   absl::Status Save(kvctl::ClusterLink& link, Shop* shop, std::vector<std::string> names);
   // Every keyspace that existed throughout must be saved, or be named as missing.
@@ -106,6 +111,7 @@ class KeyspacesWorkload final : public Workload {
   SeededRandom random_;
   std::deque<Shop> shops_;
   std::vector<Payment> payments_;
+  std::map<std::string, bool> swept_;  // whether the ledger must have the key, or must not
   uint64_t keys_ = 0;
   uint64_t under_way_ = 0;
   bool operating_ = false;
