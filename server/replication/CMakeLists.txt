@@ -32,6 +32,7 @@ quorate_library(quorate_replication
     applying/replica_state.cc
     applying/replica_state_copy.cc
     applying/request.cc
+    applying/rewrites.cc
     applying/deduplication_table.cc
     applying/sibling_set.cc
     applying/take_over.cc

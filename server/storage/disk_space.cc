@@ -21,7 +21,7 @@ namespace {
 constexpr std::array<int64_t, 3> kLevelUnits = {kDiskUnitsForCopies, 16, 4};
 constexpr int64_t kRecoveryUnits = 2;
 // The units that each Use must leave. A follower takes whatever an equally full leader has taken.
-constexpr std::array<int64_t, 4> kUseUnits = {16, kDiskUnitsForSnapshots, 4, 3};
+constexpr std::array<int64_t, 6> kUseUnits = {16, kDiskUnitsForSnapshots, 7, 4, 3, 2};
 // Compact must leave half of the room, within these limits.
 constexpr int64_t kWatchdogUnitsMin = 1;
 constexpr int64_t kWatchdogUnitsMax = 6;
@@ -35,10 +35,9 @@ constexpr Duration kRefusalsLastFrom = std::chrono::seconds(10);
 constexpr int64_t kCopiesOfValue = 4;
 constexpr int64_t kCopiesInData = 2;
 constexpr int64_t kWriteOverheadBytes = 256;
-// Without this limit on their cost, a small disk would take only one touch at a time.
-constexpr int64_t kTouchUnitsMax = 2;
 constexpr int64_t kMeasureEveryBytesMax = int64_t{64} << 20;
 constexpr Duration kLastingAfter = std::chrono::seconds(4);
+constexpr Duration kRewriteRetriedWithin = std::chrono::seconds(2);
 constexpr Duration kBallastInterval = std::chrono::minutes(1);
 // RocksDB fails a store whose files exceed its limit, and only postpones a compaction that comes
 // within a buffer of the limit. So both are raised by more than any disk holds.
@@ -140,9 +139,9 @@ void DeleteStrayFiles(rocksdb::DB* db) {
   db->EnableFileDeletions(/*force=*/false).PermitUncheckedError();
 }
 
-std::shared_ptr<void> AddWhileHeld(std::shared_ptr<std::atomic<int64_t>> sum, int64_t bytes) {
-  *sum += bytes;
-  return {nullptr, [sum = std::move(sum), bytes](void*) { *sum -= bytes; }};
+int64_t CostOf(DiskSpace::Use use, size_t bytes) {
+  return static_cast<int64_t>(bytes) *
+         (use == DiskSpace::Use::kRewrite ? kCopiesInData : kCopiesOfValue);
 }
 
 }  // namespace
@@ -292,8 +291,12 @@ void DiskSpace::SetLevel(int64_t room, int64_t unit) {
                         (reached < static_cast<size_t>(before) ? kRecoveryUnits : 0))) {
     ++reached;
   }
-  const auto level = static_cast<DiskLevel>(reached);
   const MonotonicTime now = runtime_.clock->Now();
+  // While a replica waits for room, its node must free some, and hand over its leaders.
+  if (now < rewrite_waits_until_.load()) {
+    reached = std::max(reached, static_cast<size_t>(DiskLevel::kFull));
+  }
+  const auto level = static_cast<DiskLevel>(reached);
   level_rose_at_ = level > before ? now : level_rose_at_;
   state_ = {.level = level, .lasting = reached > 0 && now - level_rose_at_ >= kLastingAfter};
   if (level != before) {
@@ -380,34 +383,32 @@ DiskSpace::Fit DiskSpace::Take(Use use, size_t bytes) {
   if (unit == 0) {
     return Fit::kYes;
   }
-  const int64_t cost = (kCopiesOfValue * static_cast<int64_t>(bytes)) + kWriteOverheadBytes;
+  const int64_t cost = CostOf(use, bytes) + kWriteOverheadBytes;
   const int64_t left = room_ - cost - (unit * kUseUnits[static_cast<size_t>(use)]);
+  const bool rewrites = use == Use::kRewrite;
   if (left < 0) {
+    if (rewrites) {
+      rewrite_waits_until_ = runtime_.clock->Now() + kRewriteRetriedWithin;
+    }
     return Fit::kNo;
   }
-  const bool fits = left >= taken_ + taken_before_ + applying_ + applied_ +
-                                (use <= Use::kValue ? reserved_->load() : 0);
+  // A rewrite must not wait for unapplied entries, since they may be waiting for it.
+  const int64_t spare = left - taken_ - taken_before_ - applied_;
+  const bool fits =
+      spare >= (rewrites ? 0 : applying_ + (use <= Use::kValue ? reserved_->load() : 0));
+  if (fits && rewrites) {
+    overcommitted_ = spare < applying_ + *reserved_;
+  }
   if (!fits || taken_.fetch_add(cost) + cost >= std::min(2 * unit, kMeasureEveryBytesMax)) {
     Refresh();
   }
   return fits ? Fit::kYes : Fit::kLater;
 }
 
-std::shared_ptr<void> DiskSpace::Reserve(size_t bytes) {
-  return AddWhileHeld(reserved_, kCopiesOfValue * static_cast<int64_t>(bytes));
-}
-
-// Most touches are far below their limit, so they hold back only each other.
-bool DiskSpace::AdmitTouch(size_t bytes_max, std::shared_ptr<void>* held) {
-  if (!IsOverHalfFull()) {
-    return true;
-  }
-  if (*touching_ > room_ - (kDiskUnitsForSnapshots * unit_)) {
-    return false;
-  }
-  *held = AddWhileHeld(touching_, std::min(kCopiesOfValue * static_cast<int64_t>(bytes_max),
-                                           kTouchUnitsMax * unit_));
-  return true;
+std::shared_ptr<void> DiskSpace::Reserve(Use use, size_t bytes) {
+  const int64_t cost = CostOf(use, bytes);
+  *reserved_ += cost;
+  return {nullptr, [reserved = reserved_, cost](void*) { *reserved -= cost; }};
 }
 
 void DiskSpace::CountUnapplied(Unapplied now, Unapplied* counted) {

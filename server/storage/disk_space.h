@@ -33,8 +33,9 @@ namespace quorate {
 class DiskSpace {
  public:
   enum class Store : uint8_t { kLog, kData };
-  // Each of these may go further into the reserve than the one before.
-  enum class Use : uint8_t { kCopy, kValue, kDeletion, kFollower };
+  // Each of these may go further into the reserve than the one before. A rewrite is what a
+  // committed entry writes to the data store beyond its own size.
+  enum class Use : uint8_t { kCopy, kValue, kSmallTouch, kDeletion, kFollower, kRewrite };
   enum class Fit : uint8_t { kYes, kLater, kNo };
 
   struct Options {
@@ -46,7 +47,7 @@ class DiskSpace {
   // The bytes in a replica's log that have yet to reach the data store.
   struct Unapplied {
     int64_t applying = 0;  // the apply loop is at work on them, so all writes can wait for it
-    int64_t proposed = 0;  // they wait for a majority, so appends must not wait for them in turn
+    int64_t proposed = 0;  // they wait for a majority or for room, so appends must not wait
   };
 
   // Deletes the ballast, since the stores may need its space to open. Blocks on the disk.
@@ -61,13 +62,10 @@ class DiskSpace {
 
   // Measures soon, on the log writer's loop. Call it a few times a second.
   void Refresh();
-  // Counts a write of this size to both stores, if it fits. kLater: others are still under way.
+  // Counts a write of this size, if it fits. kLater: others are still under way.
   [[nodiscard]] Fit Take(Use use, size_t bytes);
   // Keeps room for a write that reaches the disk slowly, for as long as the result lives.
-  [[nodiscard]] std::shared_ptr<void> Reserve(size_t bytes);
-  // Limits the commands in flight that rewrite up to `bytes_max` of values without carrying them.
-  // Returns false if this one must wait. Otherwise it counts for as long as `*held` lives.
-  [[nodiscard]] bool AdmitTouch(size_t bytes_max, std::shared_ptr<void>* held);
+  [[nodiscard]] std::shared_ptr<void> Reserve(Use use, size_t bytes);
   // Keeps room for `now` in place of `*counted`, which it updates.
   void CountUnapplied(Unapplied now, Unapplied* counted);
   // Reports a write to the data store, which may be far larger than its command.
@@ -85,6 +83,9 @@ class DiskSpace {
   [[nodiscard]] DiskState state() const { return state_.load(std::memory_order_relaxed); }
   // Returns how much all Raft logs together should keep of the entries that are applied.
   [[nodiscard]] uint64_t KeptLogBytesMax() const;
+  // Returns whether a rewrite has taken room that was kept for later entries. Those must then take
+  // theirs again, as rewrites.
+  [[nodiscard]] bool IsOvercommitted() const { return overcommitted_; }
   // Returns whether a second copy of the data would not fit.
   [[nodiscard]] bool IsOverHalfFull() const;
   // Returns whether writes may be waiting for space. On a small disk, large ones do at any level.
@@ -131,11 +132,12 @@ class DiskSpace {
   std::atomic<int64_t> taken_{0};
   std::atomic<int64_t> taken_before_{0};  // includes RoomOfCompactions
   const std::shared_ptr<std::atomic<int64_t>> reserved_ = std::make_shared<std::atomic<int64_t>>(0);
-  const std::shared_ptr<std::atomic<int64_t>> touching_ = std::make_shared<std::atomic<int64_t>>(0);
   std::atomic<int64_t> applying_{0};
   std::atomic<int64_t> applied_{0};         // since the last measurement
   std::atomic<int64_t> watchdog_bytes_{0};  // Compact must leave this much; 0: it does not run
   std::atomic<DiskState> state_;
+  std::atomic<MonotonicTime> rewrite_waits_until_{MonotonicTime::min()};
+  std::atomic<bool> overcommitted_{false};
   std::atomic<bool> measure_scheduled_{false};
   std::atomic<bool> resize_scheduled_{false};
   std::atomic<bool> uses_blobs_{false};

@@ -110,6 +110,27 @@ TEST_F(DiskSpaceTest, WritesLeaveTheRoomOfARunningCompaction) {
   EXPECT_EQ(try_writes(), std::vector(2, Fit::kYes));
 }
 
+TEST_F(DiskSpaceTest, ARewriteDoesNotWaitForTheEntriesBehindIt) {
+  SetFreeUnits(40);
+  DiskSpace::Unapplied counted;
+  space_.CountUnapplied({.applying = 18 * kUnit}, &counted);
+  EXPECT_EQ(space_.Take(Use::kRewrite, 4 * kUnit), Fit::kYes);
+  EXPECT_TRUE(space_.IsOvercommitted());
+  space_.CountUnapplied({}, &counted);
+  EXPECT_EQ(space_.Take(Use::kRewrite, 1), Fit::kYes);
+  EXPECT_FALSE(space_.IsOvercommitted());
+}
+
+TEST_F(DiskSpaceTest, TheDiskIsFullWhileARewriteLacksRoom) {
+  SetFreeUnits(40);
+  EXPECT_EQ(space_.Take(Use::kRewrite, 20 * kUnit), Fit::kNo);
+  SetFreeUnits(40);
+  EXPECT_EQ(space_.state().level, DiskLevel::kFull);
+  time_.RunFor(std::chrono::seconds(3));
+  SetFreeUnits(40);
+  EXPECT_EQ(space_.state().level, DiskLevel::kHasRoom);
+}
+
 TEST_F(DiskSpaceTest, AFullDiskCompactsChangesOnlyOnceTheyAreDropped) {
   ASSERT_TRUE(data_->rocks()->SetOptions({{"disable_auto_compactions", "true"}}).ok());
   const auto count = std::make_shared<std::atomic<int>>(0);

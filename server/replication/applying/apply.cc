@@ -10,6 +10,7 @@
 #include "fmt/format.h"
 #include "server/replication/applying/prefetch.h"
 #include "server/replication/applying/recovery.h"
+#include "server/replication/applying/rewrites.h"
 #include "server/runtime/log.h"
 
 namespace quorate {
@@ -165,6 +166,10 @@ void Applier::Turn(std::vector<ApplyWork> work, raft::LogIndex prefetched) {
   }
   std::erase_if(work, [](const ApplyWork& share) { return share.replica == nullptr; });
   for (const ReplicaId replica : std::exchange(postponed_, {})) {
+    if (waiting_.at(replica).for_space) {
+      RetryForSpace(replica);
+      continue;
+    }
     if (IsChunk(waiting_.at(replica).work.front().entries.front())) {
       joining_.push_back(replica);
       if (joining_.size() == 1) {
@@ -196,8 +201,9 @@ void Applier::Turn(std::vector<ApplyWork> work, raft::LogIndex prefetched) {
   }
 }
 
-void Applier::Postpone(ApplyWork& work, ptrdiff_t entries, ptrdiff_t writes) {
+void Applier::Postpone(ApplyWork& work, ptrdiff_t entries, ptrdiff_t writes, bool for_space) {
   postponed_.push_back(work.replica->replica());
+  waiting_[postponed_.back()].for_space = for_space;
   waiting_[postponed_.back()].work.push_back(
       {.replica = work.replica,
        .worker = work.worker,
@@ -214,6 +220,22 @@ void Applier::Resume(ReplicaId replica, raft::LogIndex prefetched) {
   if (waiting.removal) {
     RemoveAfterWork(replica, std::move(waiting.removal));
   }
+}
+
+void Applier::RetryForSpace(ReplicaId replica) {
+  const bool joins_again = IsChunk(waiting_.at(replica).work.front().entries.front());
+  const std::chrono::milliseconds interval(joins_again ? 500 : 50);
+  loop_->PostAt(context_->Now() + interval, [self = shared_from_this(), replica] {
+    self->gate_.Run([&] {
+      // The removal may be what frees the space, so it must not wait for any.
+      if (Waiting& waiting = self->waiting_.at(replica); waiting.removal) {
+        for (ApplyWork& work : waiting.work) {
+          work.replica->Quarantine("it is being removed", /*damaged=*/false);
+        }
+      }
+      self->Resume(replica, raft::LogIndex());
+    });
+  });
 }
 
 void Applier::JoinNext() {
@@ -339,10 +361,12 @@ void Applier::ApplyEntries(ApplyWork& work, raft::LogIndex prefetched, ChangeFee
     if (command != nullptr && ReplicaState::NeedsEmptyBatch(*command) && !Commit()) {
       break;
     }
-    if ((joined_ == nullptr && IsLastChunk(entry)) ||
-        (command != nullptr && entry.index > prefetched &&
-         NeedsPrefetch(*context_->data, replica, *command, &batch_))) {
-      Postpone(work, &entry - work.entries.data(), write - work.writes.begin());
+    const bool reads = (joined_ == nullptr && IsLastChunk(entry)) ||
+                       (command != nullptr && entry.index > prefetched &&
+                        NeedsPrefetch(*context_->data, replica, *command, &batch_));
+    if (reads ||
+        (command != nullptr && !TakeSpaceForRewrite(*context_, replica, *command, batch_))) {
+      Postpone(work, &entry - work.entries.data(), write - work.writes.begin(), !reads);
       return;
     }
     const bool checks = command != nullptr && command->has_check();
@@ -521,6 +545,7 @@ void Applier::Notify(ApplyWork& work, Notices* notices) {
     slot->stats.request_rows.store(work.replica->deduplication_rows(), std::memory_order_relaxed);
     slot->stats.deletions.store(work.replica->meta().deletions(), std::memory_order_relaxed);
   }
+  const auto waiting = waiting_.find(work.replica->replica());
   AppliedNotice notice{.group = work.replica->group(),
                        .replica = work.replica->replica(),
                        .index = applied,
@@ -528,6 +553,7 @@ void Applier::Notify(ApplyWork& work, Notices* notices) {
                        .last_stamp = work.replica->meta().last_stamp(),
                        .due_at = due_at,
                        .due_left = work.replica->due_left(),
+                       .awaits_space = waiting != waiting_.end() && waiting->second.for_space,
                        .snapshot_installed = work.snapshot != nullptr && !poisoned_,
                        .fault = work.replica->fault(),
                        .damaged = work.replica->damaged(),

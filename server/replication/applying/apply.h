@@ -30,7 +30,8 @@ namespace quorate {
 //
 // Each replica's work is done in order, so a read sees all entries submitted before it. If an entry
 // needs keys from the disk, its replica waits for a prefetch (prefetch.h) while the others go on.
-// It waits in the same way while the chunks of a large command are joined.
+// It waits in the same way while the chunks of a large command are joined, and while the disk
+// lacks room for what an entry rewrites (rewrites.h).
 //
 // Submit, Post and Close may be called from any thread. Everything else runs on the loop, inside
 // the gate.
@@ -66,6 +67,7 @@ class Applier : public std::enable_shared_from_this<Applier> {
   struct Waiting {
     std::vector<ApplyWork> work{};  // starts with the entry that missed
     absl::AnyInvocable<void()> removal{};
+    bool for_space = false;
   };
   using Notices =
       std::map<size_t, std::pair<std::shared_ptr<AppliedSink>, std::vector<AppliedNotice>>>;
@@ -74,8 +76,9 @@ class Applier : public std::enable_shared_from_this<Applier> {
   // Entries up to `prefetched` are applied even if they must wait for the disk.
   void Turn(std::vector<ApplyWork> work, raft::LogIndex prefetched);
   // Makes the replica wait with all of `work` after its first `entries` and `writes`.
-  void Postpone(ApplyWork& work, ptrdiff_t entries, ptrdiff_t writes);
+  void Postpone(ApplyWork& work, ptrdiff_t entries, ptrdiff_t writes, bool for_space);
   void Resume(ReplicaId replica, raft::LogIndex prefetched);
+  void RetryForSpace(ReplicaId replica);
   void JoinNext();
   // Applies one entry to the batch, or quarantines the replica.
   std::optional<ReplicaState::Outcome> ApplyEntry(ReplicaState& replica, const raft::Entry& entry,

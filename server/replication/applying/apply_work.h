@@ -35,7 +35,8 @@ struct AppliedNotice {
   uint64_t last_stamp = 0;
   // When the first row of the expiry index is due. Unset if the index is empty.
   std::optional<MonotonicTime> due_at{};
-  bool due_left = false;  // ReplicaState::due_left
+  bool due_left = false;      // ReplicaState::due_left
+  bool awaits_space = false;  // the next entry would rewrite more than the disk has room for
   // The replica's data is now at least as new as the snapshot that it was given.
   bool snapshot_installed = false;
   // If not empty, the replica is quarantined for this reason.

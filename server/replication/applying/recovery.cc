@@ -8,6 +8,7 @@
 #include "fmt/format.h"
 #include "raft/configuration.h"
 #include "raft/lives.h"
+#include "server/replication/applying/rewrites.h"
 #include "server/replication/permanent_replica.h"
 #include "server/runtime/log.h"
 #include "server/storage/data_store.h"
@@ -216,7 +217,8 @@ absl::Status CheckNoGap(raft::LogIndex applied, const GroupLog& log) {
                   applied.value(), log.CompactedIndex().value()));
 }
 
-void PublishTransactions(HostContext& context, const ReplicaState& state) {
+void PublishTransactions(HostContext& context, ReplicaState& state) {
+  ReserveSpaceForResolves(context, state);
   context.directory.FindOrMake(state.group())->intent_filter = state.transactions().IntentFilter();
   context.transactions.Publish(state.group(), state.transactions().records());
 }

@@ -34,7 +34,7 @@ struct RecoveredReplica {
 [[nodiscard]] absl::Status ReloadState(HostContext& context, ReplicaState* state);
 
 // Shows other threads the replica's unfinished transactions. The store must have them already.
-void PublishTransactions(HostContext& context, const ReplicaState& state);
+void PublishTransactions(HostContext& context, ReplicaState& state);
 
 }  // namespace quorate
 

@@ -2,6 +2,7 @@
 #define SERVER_REPLICATION_APPLYING_REPLICA_STATE_H_
 
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -97,6 +98,8 @@ class ReplicaState {
   // Whoever loads the replica's meta record fills this with the records that it lists.
   [[nodiscard]] TransactionTable& transactions() { return transactions_; }
   [[nodiscard]] const TransactionTable& transactions() const { return transactions_; }
+  // Holds DiskSpace's reservations, by the log index of the prepare. They are not replicated.
+  [[nodiscard]] auto& space_for_resolves() { return space_for_resolves_; }
 
   // Returns a quorum owner's digest. From the first call on, every write updates it.
   [[nodiscard]] RecordDigest& KeepDigest() { return owner_.KeepDigest(); }
@@ -199,6 +202,7 @@ class ReplicaState {
   std::unique_ptr<const internal::v1::ReplicaMeta> before_chunks_;  // see MetaToStore
   DeduplicationTable deduplication_;
   TransactionTable transactions_;
+  std::map<uint64_t, std::shared_ptr<void>> space_for_resolves_;
   std::string fault_;
   bool damaged_ = false;
   bool due_left_ = false;

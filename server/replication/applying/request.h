@@ -142,7 +142,8 @@ class WriteRequest final : public OpenRequest {
   // Called by the apply loop. Unlike Refuse, it does not change the outcome that an error carries.
   void Answer(absl::StatusOr<WriteAnswer> answer);
 
-  std::shared_ptr<void> reserved_space;  // from DiskSpace, while it is proposed
+  std::optional<size_t> rewritten_bytes;  // see rewrites.h; unset until they are measured
+  std::shared_ptr<void> reserved_space;   // from DiskSpace, while it is proposed
 
  private:
   void Finish(absl::Status error) override { done_(std::move(error)); }

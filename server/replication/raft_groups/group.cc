@@ -201,7 +201,7 @@ std::optional<Refusal> Group::WhyNotServed() const {
                  .leader_node = leader};
 }
 
-std::optional<Refusal> Group::WhyNotWritten(WriteRequest& write) const {
+std::optional<Refusal> Group::WhyNotWritten(const WriteRequest& write) const {
   if (auto refusal = WhyNotServed(); refusal || BypassesLimits(write.command())) {
     // A backup begins with a probe, and should learn why that would never be committed.
     const bool is_probe = write.command().has_pause() &&
@@ -359,6 +359,7 @@ void Group::OnApplied(AppliedNotice notice, MonotonicTime now) {
   times_.Applied(notice.last_stamp);
   if (!notice.index.IsZero()) {  // zero: the notice comes from FinishLate
     applied_ = notice.index;
+    awaits_space_ = notice.awaits_space;
     before_chunks_ = notice.before_chunks;
     expiry_.OnApplied({.index = notice.index, .due_at = notice.due_at, .due_left = notice.due_left},
                       now);

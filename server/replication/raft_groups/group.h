@@ -99,6 +99,7 @@ class Group : public std::enable_shared_from_this<Group> {
 
   [[nodiscard]] kv::v1::ReplicaStatus Status() const;
   [[nodiscard]] const ReplicaSpec& spec() const { return spec_; }
+  [[nodiscard]] bool IsLeader() const { return node_.role() == raft::Role::kLeader; }
   [[nodiscard]] const std::shared_ptr<ReplicaState>& state() const { return state_; }
   [[nodiscard]] bool stopped() const { return stopped_; }
   [[nodiscard]] const raft::RaftNode& node() const { return node_; }
@@ -110,7 +111,6 @@ class Group : public std::enable_shared_from_this<Group> {
   bool awake = false;
 
  private:
-  [[nodiscard]] bool IsLeader() const { return node_.role() == raft::Role::kLeader; }
   [[nodiscard]] bool InService() const { return fault_.empty() && !stopped_; }
   [[nodiscard]] NodeId NodeOf(ReplicaId replica) const;
   // Returns whether work outside the Raft core still needs ticks to progress.
@@ -120,14 +120,14 @@ class Group : public std::enable_shared_from_this<Group> {
   void CountUnapplied();
   [[nodiscard]] bool IsExhausted(NodeId node) const;
   [[nodiscard]] bool TakeSpace(const raft::Message& message) const;
-  [[nodiscard]] std::optional<Refusal> TakeSpace(WriteRequest& write) const;
+  [[nodiscard]] std::optional<Refusal> TakeSpace(const WriteRequest& write) const;
   [[nodiscard]] std::optional<Refusal> WhyNoMajorityBelow(DiskLevel level, size_t bytes) const;
   void SetFault(std::string fault, bool damaged, MonotonicTime now);
   void OnRoleChanged();
 
   // These return why a request cannot be served here now, or nullopt if it can.
   [[nodiscard]] std::optional<Refusal> WhyNotServed() const;
-  [[nodiscard]] std::optional<Refusal> WhyNotWritten(WriteRequest& write) const;
+  [[nodiscard]] std::optional<Refusal> WhyNotWritten(const WriteRequest& write) const;
   [[nodiscard]] std::optional<Refusal> WhyNoMoreReads() const;
   void ReadApplied(std::shared_ptr<ReadRequest> request);
   // Makes `blocked` wait, and starts again the requests whose locks are gone (group_locks.cc).
@@ -197,6 +197,7 @@ class Group : public std::enable_shared_from_this<Group> {
   raft::LogIndex handed_over_;
   raft::LogIndex applied_ = handed_over_;
   DiskSpace::Unapplied unapplied_;
+  bool awaits_space_ = false;                    // AppliedNotice::awaits_space
   std::optional<raft::LogIndex> before_chunks_;  // see ReplicaState::IndexBeforeChunks
 };
 

@@ -1,7 +1,6 @@
 // The methods of Group that keep its writes and its log within the disk's space.
 #include <algorithm>
 
-#include "server/replication/applying/batch_writes.h"
 #include "server/replication/applying/command_chunks.h"
 #include "server/replication/applying/command_keys.h"
 #include "server/replication/feature_level.h"
@@ -23,9 +22,15 @@ constexpr uint64_t kKeptLogBytesMin = uint64_t{16} << 10;
 // For a follower that lags, one log may hold this many times what all logs keep otherwise.
 constexpr uint64_t kLaggingLogFactor = 4;
 
-Use UseOf(const internal::v1::Command& command) {
+// Rewrites must leave room for deletes, and large ones also for the touches that renew locks.
+Use UseOf(const WriteRequest& write) {
+  constexpr size_t kSmallRewriteBytes = 1024;
+  const internal::v1::Command& command = write.command();
+  if (write.rewritten_bytes > kSmallRewriteBytes) {
+    return Use::kValue;
+  }
   if (!StoresValue(command)) {
-    return Use::kDeletion;
+    return command.has_touch() || write.rewritten_bytes > 0 ? Use::kSmallTouch : Use::kDeletion;
   }
   return command.has_load() || command.has_copy() || command.merges().loaded() != 0 ? Use::kCopy
                                                                                     : Use::kValue;
@@ -93,7 +98,7 @@ bool Group::IsExhausted(NodeId node) const {
 // A committed entry cannot be refused, however late it is applied.
 void Group::CountUnapplied() {
   DiskSpace::Unapplied now;
-  if (InService() && applied_ < handed_over_) {
+  if (InService() && applied_ < handed_over_ && !awaits_space_) {
     now.applying = static_cast<int64_t>(log_->BytesAfter(before_chunks_.value_or(applied_)));
   } else if (InService()) {
     now.proposed = static_cast<int64_t>(log_->BytesAfter(applied_));
@@ -110,7 +115,8 @@ bool Group::TakeSpace(const raft::Message& message) const {
     return true;
   }
   const size_t bytes = BytesToCount(append->entries);
-  return bytes == 0 || context_->space->Take(Use::kFollower, bytes) == DiskSpace::Fit::kYes;
+  return bytes == 0 ||
+         (!awaits_space_ && context_->space->Take(Use::kFollower, bytes) == DiskSpace::Fit::kYes);
 }
 
 std::optional<Refusal> Group::WhyNoMajorityBelow(DiskLevel level, size_t bytes) const {
@@ -134,38 +140,30 @@ std::optional<Refusal> Group::WhyNoMajorityBelow(DiskLevel level, size_t bytes) 
                    /*takes_deletes=*/!IsExhausted(without_room));
 }
 
-std::optional<Refusal> Group::TakeSpace(WriteRequest& write) const {
+std::optional<Refusal> Group::TakeSpace(const WriteRequest& write) const {
   const internal::v1::Command& command = write.command();
   // A move needs the fence, and a purge frees space.
   if (context_->space == nullptr || spec_.group.IsZero() || command.has_fence() ||
       command.has_forget()) {
     return std::nullopt;
   }
-  const Use use = UseOf(command);
+  const Use use = UseOf(write);
+  const size_t bytes = write.bytes() + write.rewritten_bytes.value_or(0);
   // Coordinators refuse new values. What still reaches an owner repairs it, or ends an atomic read.
-  const bool is_new_value = use == Use::kValue && (!spec_.owner || IsPermanent(spec_.self));
+  const bool is_new_value =
+      use == Use::kValue && StoresValue(command) && (!spec_.owner || IsPermanent(spec_.self));
   const DiskLevel stops_at = use == Use::kCopy ? DiskLevel::kLow
                              : is_new_value    ? DiskLevel::kFull
                                                : DiskLevel::kExhausted;
-  if (auto refusal =
-          impaired_->empty() ? std::nullopt : WhyNoMajorityBelow(stops_at, write.bytes())) {
+  if (auto refusal = impaired_->empty() ? std::nullopt : WhyNoMajorityBelow(stops_at, bytes)) {
     return refusal;
   }
   // Either the others are full too and will soon report it, or one of them is about to take over.
   const DiskState own = context_->space->state();
-  if (own.level >= stops_at && !own.lasting) {
+  if (awaits_space_ || (own.level >= stops_at && !own.lasting)) {
     return NoSpaceOn(self_node_, /*is_lasting=*/false);
   }
-  // A touch writes its value again, and must leave room for deletes.
-  const bool touches =
-      command.has_touch() ||
-      std::ranges::any_of(command.batch().steps(), &internal::v1::BatchStep::has_touch);
-  DiskSpace::Fit fit = context_->space->Take(touches ? Use::kValue : use, write.bytes());
-  // A conditional touch may renew a lock, and must not wait for the others.
-  if (fit == DiskSpace::Fit::kYes && touches && command.touch().condition().ByteSizeLong() == 0 &&
-      !context_->space->AdmitTouch(BatchWrites::kTouchedBytesMax, &write.reserved_space)) {
-    fit = DiskSpace::Fit::kLater;
-  }
+  const DiskSpace::Fit fit = context_->space->Take(use, bytes);
   if (fit == DiskSpace::Fit::kYes) {
     return std::nullopt;
   }

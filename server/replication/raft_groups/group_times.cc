@@ -64,10 +64,13 @@ absl::StatusOr<raft::LogIndex> Group::Propose(WriteRequest& request, MonotonicTi
   }
   auto payload = request.TakePayload(stamp, times_.ElapsedMicros(now));
   Payloads chunks = request.TakeChunks();
+  // The log does not show these bytes yet.
+  const size_t later = (chunks.empty() ? 0 : request.bytes()) + request.rewritten_bytes.value_or(0);
+  if (later > 0 && context_->space != nullptr) {
+    request.reserved_space = context_->space->Reserve(DiskSpace::Use::kValue, later);
+  }
   if (!chunks.empty()) {
     AddLastChunk(*payload, &chunks);
-    request.reserved_space =
-        context_->space == nullptr ? nullptr : context_->space->Reserve(request.bytes());
   } else if (BypassesLimits(request.command()) && !EndsTransaction(request.command())) {
     node_.ReleaseChunks();  // a backup's snapshot and a cutover have little time
   }

@@ -3,6 +3,7 @@
 #include <iterator>
 
 #include "fmt/format.h"
+#include "server/replication/applying/rewrites.h"
 #include "server/replication/raft_groups/envelope_split.h"
 #include "server/replication/snapshots/snapshot_exchange.h"
 #include "server/runtime/log.h"
@@ -379,9 +380,30 @@ Group* Worker::Admit(OpenRequest& request) {
 
 void Worker::Take(std::shared_ptr<WriteRequest>& request) {
   request->stages.Mark(RequestStage::kTaken, now_);
-  if (Group* const group = Admit(*request)) {
+  if (request->rewritten_bytes) {
+    deadlines_.Remove(*request);  // it is back from the readers
+  }
+  Group* const group = request->ended() ? nullptr : Admit(*request);
+  if (group == nullptr) {
+    return;
+  }
+  const ReplicaId replica = group->spec().self;
+  if (!request->rewritten_bytes && group->IsLeader()) {
+    request->rewritten_bytes =
+        RewrittenBytesFromMemory(*context_->data, replica, request->command());
+  }
+  if (request->rewritten_bytes || !group->IsLeader()) {
     group->Write(std::move(request), now_);
     MarkDirty(*group);
+  } else if (context_->readers->HasRoom(
+                 context_->QueueOf(ReaderPool::Kind::kPrefetches, request->group()))) {
+    deadlines_.Add(request);
+    MeasureRewrite(context_.get(), replica, request,
+                   [self = shared_from_this(), request] { self->Enqueue(request); });
+  } else {
+    request->Refuse({.reason = kv::v1::REASON_QUEUE_FULL,
+                     .message = "too many reads wait for the disk",
+                     .retry_delay_ms = 20});
   }
 }
 

@@ -6,6 +6,7 @@
 #include "proto/error_detail.h"
 #include "tests/sim/cluster/operated_nodes.h"
 #include "tests/sim/cluster/sim_backup.h"
+#include "tests/sim/cluster/transacting_nodes.h"
 #include "tests/sim/workloads/sim_watcher.h"
 #include "tools/kvctl/backup/backup_writer.h"
 #include "tools/kvctl/backup/restore.h"
@@ -310,27 +311,151 @@ TEST_P(RecoveryWithoutRoomTest, ThePartitionReturnsOnceItsCopyFits) {
 INSTANTIATE_TEST_SUITE_P(Raft, RecoveryWithoutRoomTest,
                          ::testing::Values(client::Replication::kRaft));
 
-using TouchOnFullDiskTest = FillingDiskTest;
+// Small commands that write much.
+class RewriteTest : public FillingDiskTest {
+ protected:
+  using Kind = client::BatchOperation::Kind;
+  static constexpr std::chrono::hours kTtl{1};
 
-TEST_P(TouchOnFullDiskTest, TouchingAllKeysAtOnceLeavesRoomForDeletes) {
-  const int stored = Fill();
-  int touched = 0;
-  for (int key = 0; key < stored; ++key) {
-    client_.core().Touch(kExpiring, KeyOf(key),
-                         {.timeout = 10 * kSecond, .ttl = std::chrono::hours(1)},
-                         [&touched](const auto& touch) {
-                           touched += touch.ok() ? 1 : 0;
-                           EXPECT_NE(touch.outcome, client::Outcome::kUnknown) << touch.status;
-                         });
+  RewriteTest() { WriteKeys(kExpiring, kKeys, std::string(kValueBytes, 'v')); }
+
+  void LeaveFree(uint64_t bytes, uint32_t first_machine = 1) {
+    scheduler_.RunFor(kSecond);
+    for (uint32_t machine = first_machine; machine <= 3; ++machine) {
+      Disk(machine).LeaveFree(bytes);
+    }
+    scheduler_.RunFor(kSecond);
   }
-  scheduler_.RunFor(15 * kSecond);
-  EXPECT_GT(touched, 0);
-  EXPECT_TRUE(Await<client::WriteResult>([&](auto done) {
-                client_.core().Delete(kExpiring, KeyOf(0), {.timeout = 10 * kSecond}, done);
-              }).ok());
+  auto Counted() {
+    return [this](const auto& result) {
+      done_ += result.ok() ? 1 : 0;
+      EXPECT_NE(result.outcome, client::Outcome::kUnknown) << result.status;
+    };
+  }
+  client::BatchResult TouchAll() {
+    client::BatchOperations touches;
+    for (int key = 0; key < kKeys; ++key) {
+      touches.Touch(KeyOf(key), kTtl);
+    }
+    return Await<client::BatchResult>([&](auto done) {
+      client_.core().Batch(kExpiring, touches, {.timeout = 5 * kSecond}, done);
+    });
+  }
+  void ExpectSmallWritesToGoOn() {
+    EXPECT_TRUE(Await<client::WriteResult>([&](auto done) {
+                  client_.core().Touch("config", KeyOf(0), {.timeout = kSecond, .ttl = kTtl}, done);
+                }).ok());
+    for (int key = 0; key < 16; ++key) {
+      EXPECT_TRUE(Await<client::WriteResult>([&](auto done) {
+                    client_.core().Delete(kExpiring, KeyOf(key), {.timeout = 5 * kSecond}, done);
+                  }).ok());
+    }
+  }
+
+  static constexpr int kKeys = 256;
+  int done_ = 0;
+};
+
+TEST_P(RewriteTest, ManyTouchesLeaveRoomForSmallWrites) {
+  LeaveFree(3500 << 10);
+  for (int key = 0; key < kKeys; ++key) {
+    client_.core().Touch(kExpiring, KeyOf(key), {.timeout = 10 * kSecond, .ttl = kTtl}, Counted());
+  }
+  scheduler_.RunFor(11 * kSecond);
+  EXPECT_GT(done_, 0);
+  ExpectSmallWritesToGoOn();
 }
 
-INSTANTIATE_TEST_SUITE_P(Raft, TouchOnFullDiskTest, ::testing::Values(client::Replication::kRaft));
+TEST_P(RewriteTest, ABatchWhoseTouchesDoNotFitIsRefused) {
+  LeaveFree(3500 << 10);
+  EXPECT_EQ(TouchAll().outcome, client::Outcome::kNotDone);
+  ExpectSmallWritesToGoOn();
+}
+
+TEST_P(RewriteTest, TouchesOfABatchsOwnValueCount) {
+  client::BatchOperations steps;
+  steps.Put("new", std::string(kValueBytes, 'v'));
+  for (int touch = 0; touch < 500; ++touch) {
+    steps.Touch("new", kTtl);
+  }
+  const auto batch = Await<client::BatchResult>(
+      [&](auto done) { client_.core().Batch(kExpiring, steps, {}, done); });
+  EXPECT_EQ(batch.outcome, client::Outcome::kNotDone);
+}
+
+TEST_P(RewriteTest, ReadsThatAreStoredForRetriesCount) {
+  LeaveFree(3500 << 10);
+  for (int run = 0; run < 200; ++run) {
+    client_.core().Transact({{kExpiring, {.kind = Kind::kGet, .key = KeyOf(run)}},
+                             {kExpiring, {.kind = Kind::kDelete, .key = KeyOf(run)}}},
+                            {.timeout = 10 * kSecond}, Counted());
+  }
+  scheduler_.RunFor(11 * kSecond);
+  EXPECT_GT(done_, 0);
+  ExpectSmallWritesToGoOn();
+}
+
+// Only node 3 lacks the room, so the touches are committed.
+class RewriteOnFollowerTest : public RewriteTest {
+ protected:
+  RewriteOnFollowerTest() {
+    Disk(1).SetSize(8 * kDiskBytes);
+    Disk(2).SetSize(8 * kDiskBytes);
+    LeaveFree(2 << 20, /*first_machine=*/3);
+    scheduler_.RunFor(8 * kSecond);
+    EXPECT_TRUE(TouchAll().ok());
+    scheduler_.RunFor(kSecond);
+  }
+};
+
+TEST_P(RewriteOnFollowerTest, ItAppliesThemOnceItHasRoom) {
+  ExpectSmallWritesToGoOn();
+  Disk(3).LeaveFree(std::nullopt);
+  Disk(3).SetSize(8 * kDiskBytes);
+  cluster_.Crash(1, CrashKind::kProcess);
+  WriteKeys(kExpiring, 16, "needs node 3");
+}
+
+TEST_P(RewriteOnFollowerTest, APurgeDoesNotWaitForRoom) {
+  kv::v1::DropKeyspaceRequest drop;
+  drop.set_name(kExpiring);
+  ASSERT_TRUE(Send(drop).ok());
+  scheduler_.RunFor(10 * kSecond);
+  EXPECT_GT(Disk(3).FreeBytes(), kKeys * kValueBytes);
+}
+
+// The coordinator fails after its commit, and others fill the participant's disk meanwhile.
+using ResolveOnFullDiskTest = TransactingNodes;
+
+TEST_F(ResolveOnFullDiskTest, APreparedTransactionKeepsItsRoom) {
+  const uint32_t machine = LeaderOf("b");
+  cluster_.Crash(machine, CrashKind::kProcess);
+  SimDisk& disk = cluster_.machine(machine).disk();
+  disk.SetSize(24 << 20);
+  Revive(machine);
+  EXPECT_TRUE(Write("b", "k", "0").ok());
+  const std::string value(32 << 10, 'v');
+  std::vector<Step> puts(100, {"b", {.kind = Kind::kPut, .key = "", .value = value}});
+  for (size_t i = 0; i < puts.size(); ++i) {
+    puts[i].operation.key = std::to_string(i);
+  }
+  const uint32_t coordinator = LeaderOf("a");
+  EXPECT_EQ(Interrupt(puts, "a", "b"), machine);
+  cluster_.Crash(coordinator, CrashKind::kProcess);
+  ASSERT_TRUE(cluster_.Start(machine).ok());
+  int stored = 0;
+  while (stored < 1000 && Write("b", "other" + std::to_string(stored), value).ok()) {
+    ++stored;
+  }
+  EXPECT_GT(stored, 100);
+  Revive(coordinator);
+  EXPECT_EQ(Read("b", "99").value.size(), value.size());
+  EXPECT_EQ(disk.counts().writes_without_space, 0);
+}
+
+INSTANTIATE_TEST_SUITE_P(Raft, RewriteTest, ::testing::Values(client::Replication::kRaft));
+INSTANTIATE_TEST_SUITE_P(Raft, RewriteOnFollowerTest,
+                         ::testing::Values(client::Replication::kRaft));
 INSTANTIATE_TEST_SUITE_P(Raft, SnapshotWithoutRoomTest,
                          ::testing::Values(client::Replication::kRaft));
 
