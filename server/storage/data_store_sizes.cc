@@ -93,7 +93,8 @@ absl::StatusOr<ReplicaSample> DataStore::Sample(ReplicaId replica,
 }
 
 uint64_t DataStore::ApproximateChangeBytes(ReplicaId replica) const {
-  return ApproximateBytesOf(db_.get(), RecordKey(replica, RecordKind::kChanges, ""),
+  // From the bare prefix, the estimate may count each file's last block of values.
+  return ApproximateBytesOf(db_.get(), ChangesKey(replica, 0),
                             RecordKindEnd(replica, RecordKind::kChanges));
 }
 

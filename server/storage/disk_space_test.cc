@@ -131,6 +131,16 @@ TEST_F(DiskSpaceTest, TheDiskIsFullWhileARewriteLacksRoom) {
   EXPECT_EQ(space_.state().level, DiskLevel::kHasRoom);
 }
 
+TEST_F(DiskSpaceTest, ValuesDoNotCountAsKeptChanges) {
+  ApplyBatch batch;
+  const std::string value(kUnit, 'v');
+  batch.PutValue(kReplica, "k", {.version = Version::Make(1, 1), .value = value});
+  batch.PutExpiryRow(kReplica, /*due_us=*/1, "k");
+  ASSERT_TRUE(data_->Apply(batch).ok());
+  ASSERT_TRUE(data_->Flush().ok());
+  EXPECT_LT(data_->ApproximateChangeBytes(kReplica), kUnit / 2);
+}
+
 TEST_F(DiskSpaceTest, AFullDiskCompactsChangesOnlyOnceTheyAreDropped) {
   ASSERT_TRUE(data_->rocks()->SetOptions({{"disable_auto_compactions", "true"}}).ok());
   const auto count = std::make_shared<std::atomic<int>>(0);
