@@ -30,9 +30,11 @@ Coroutine<AppliedResult> StepSender::Send(GroupId group, Command command, Monoto
     co_return std::move(*answer->mutable_step());
   }
   const absl::Status& error = answer.status();
-  co_return MakeError(IsForAnotherNode(error) ? kv::v1::REASON_NO_LEADER : ReasonOf(error),
-                      OutcomeOf(error),
-                      fmt::format("{}: {}", NameOf(group), std::string(error.message())));
+  kv::v1::ErrorDetail detail;
+  detail.set_reason(IsForAnotherNode(error) ? kv::v1::REASON_NO_LEADER : ReasonOf(error));
+  detail.set_outcome(OutcomeOf(error));
+  detail.set_field(DetailOf(error).value_or(detail).field());
+  co_return MakeError(detail, fmt::format("{}: {}", NameOf(group), std::string(error.message())));
 }
 
 Coroutine<AppliedResult> StepSender::SendToOwner(NodeId node, ReplicaId owner, Command command,

@@ -29,11 +29,12 @@ constexpr uint64_t kIdTimeStepUs = 4000;
 constexpr Duration kMarkPause = std::chrono::milliseconds(20);
 
 // Keeps the reason and the message, with advice to retry where a lock or a full queue was the
-// cause.
+// cause. A quota, such as a full disk, says itself whether waiting helps.
 absl::Status AsNotDone(const absl::Status& error) {
   kv::v1::ErrorDetail detail = DetailOf(error).value_or(kv::v1::ErrorDetail());
   detail.set_outcome(kv::v1::OUTCOME_NOT_DONE);
-  if (absl::IsAborted(error) || absl::IsResourceExhausted(error)) {
+  if ((absl::IsAborted(error) || absl::IsResourceExhausted(error)) &&
+      detail.reason() != kv::v1::REASON_QUOTA_EXCEEDED) {
     detail.set_retry_delay_ms(std::max(detail.retry_delay_ms(), kConflictDelayMs));
   }
   return MakeError(detail, std::string(error.message()));
@@ -160,7 +161,8 @@ Coroutine<> TransactionCoordinator::Coordinate(std::shared_ptr<Call> call) {
       queue_.Leave(&call->place);
     }
     const MonotonicTime next = AfterBackoff(round);
-    if (answer.ok() || call->may_commit || next >= until) {
+    if (answer.ok() || call->may_commit || next >= until ||
+        ReasonOf(answer.status()) == kv::v1::REASON_QUOTA_EXCEEDED) {
       break;
     }
     co_await SleepUntil(next);

@@ -383,6 +383,19 @@ TEST_P(RewriteTest, TouchesOfABatchsOwnValueCount) {
   EXPECT_EQ(batch.outcome, client::Outcome::kNotDone);
 }
 
+TEST_P(RewriteTest, ATransactionIsNotRetriedOnAFullDisk) {
+  LeaveFree(3 << 20);
+  scheduler_.RunFor(5 * kSecond);
+  const client::BatchOperation put{.kind = Kind::kPut, .key = "k", .value = "v"};
+  const MonotonicTime began = scheduler_.Now();
+  const auto refused = Await<client::TransactionResult>(
+      [&](auto done) { client_.core().Transact({{kExpiring, put}, {"config", put}}, {}, done); });
+  EXPECT_EQ(ReasonOf(refused.status), kv::v1::REASON_QUOTA_EXCEEDED) << refused.status;
+  EXPECT_EQ(refused.outcome, client::Outcome::kNotDone);
+  EXPECT_EQ(DetailOf(refused.status).value_or(kv::v1::ErrorDetail()).field(), "disk");
+  EXPECT_LT(scheduler_.Now() - began, kSecond);
+}
+
 TEST_P(RewriteTest, ReadsThatAreStoredForRetriesCount) {
   LeaveFree(3500 << 10);
   for (int run = 0; run < 200; ++run) {
