@@ -60,6 +60,7 @@ quorate_library(quorate_replication
     raft_groups/inflight_reads.cc
     raft_groups/inflight_writes.cc
     raft_groups/raft_codec.cc
+    raft_groups/recent_values.cc
     raft_groups/replica_set.cc
     raft_groups/replica_status.cc
     raft_groups/sampled_entries.cc

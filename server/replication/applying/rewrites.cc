@@ -7,7 +7,6 @@
 #include <utility>
 
 #include "server/replication/applying/batch_writes.h"
-#include "server/replication/applying/command_keys.h"
 
 namespace quorate {
 namespace {
@@ -28,13 +27,6 @@ CommandKeys KeysRewrittenBy(const internal::v1::BatchCommand& batch, bool stores
     }
   }
   return keys;
-}
-
-CommandKeys KeysRewrittenBy(const internal::v1::Command& command) {
-  return command.has_touch() || (command.has_sibling_write() && StoresValue(command))
-             ? KeysReadBy(command, /*with_plain_puts=*/false)
-             : KeysRewrittenBy(command.batch(),
-                               std::ranges::any_of(command.batch().steps(), WritesKey));
 }
 
 // Deletes and merges seldom keep siblings that they do not carry, so none is refused for that.
@@ -58,22 +50,27 @@ size_t OwnBytesTouchedBy(const internal::v1::Command& command) {
   return std::min(bytes, kRewrittenBytesMax);
 }
 
-template <class SizeOf>
-size_t SumOfValues(const CommandKeys& keys, SizeOf size_of) {
+size_t BytesOfResolve(const internal::v1::TransactionRecord& record, SizeOfValue size_of) {
+  return record.batch().ByteSizeLong() +
+         SumOfValues(KeysRewrittenBy(record.batch(), /*stores_reads=*/false), size_of);
+}
+
+}  // namespace
+
+CommandKeys KeysRewrittenBy(const internal::v1::Command& command) {
+  return command.has_touch() || (command.has_sibling_write() && StoresValue(command))
+             ? KeysReadBy(command, /*with_plain_puts=*/false)
+             : KeysRewrittenBy(command.batch(),
+                               std::ranges::any_of(command.batch().steps(), WritesKey));
+}
+
+size_t SumOfValues(const CommandKeys& keys, SizeOfValue size_of) {
   size_t bytes = 0;
   for (const std::string_view key : keys) {
     bytes += bytes < kRewrittenBytesMax ? size_of(key) : 0;
   }
   return std::min(bytes, kRewrittenBytesMax);
 }
-
-template <class SizeOf>
-size_t BytesOfResolve(const internal::v1::TransactionRecord& record, SizeOf size_of) {
-  return record.batch().ByteSizeLong() +
-         SumOfValues(KeysRewrittenBy(record.batch(), /*stores_reads=*/false), size_of);
-}
-
-}  // namespace
 
 std::optional<size_t> RewrittenBytesFromMemory(const DataStore& data, ReplicaId replica,
                                                const internal::v1::Command& command) {
@@ -83,8 +80,11 @@ std::optional<size_t> RewrittenBytesFromMemory(const DataStore& data, ReplicaId 
   }
   size_t bytes = OwnBytesTouchedBy(command);
   for (const std::string_view key : keys) {
+    if (bytes >= ReaderPool::kBytesOfReader) {
+      return std::nullopt;
+    }
     const auto stored = data.GetFromMemory(replica, key);
-    if (!stored.ok() || bytes >= ReaderPool::kBytesOfReader) {
+    if (!stored.ok()) {
       return std::nullopt;
     }
     if (const std::optional<StoredValue>& record = *stored) {
@@ -157,7 +157,7 @@ void ReserveSpaceForResolves(const HostContext& context, ReplicaState& replica) 
     return context.data->Prefetch(replica.replica(), key);
   };
   for (const auto& [index, record] : records) {
-    if (context.space != nullptr && !reserved.contains(index)) {
+    if (context.space != nullptr && record->has_batch() && !reserved.contains(index)) {
       reserved[index] =
           context.space->Reserve(DiskSpace::Use::kRewrite, BytesOfResolve(*record, size_of));
     }

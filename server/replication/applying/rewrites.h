@@ -7,12 +7,21 @@
 #include <cstddef>
 #include <memory>
 #include <optional>
+#include <string_view>
 
+#include "absl/functional/function_ref.h"
+#include "server/replication/applying/command_keys.h"
 #include "server/replication/applying/replica_state.h"
 #include "server/replication/applying/request.h"
 #include "server/replication/host_context.h"
 
 namespace quorate {
+
+using SizeOfValue = absl::FunctionRef<size_t(std::string_view key)>;
+
+[[nodiscard]] CommandKeys KeysRewrittenBy(const internal::v1::Command& command);
+// Adds up the sizes of the keys' values, up to the most that one command can rewrite.
+[[nodiscard]] size_t SumOfValues(const CommandKeys& keys, SizeOfValue size_of);
 
 // Estimates the bytes that a new command will rewrite, unless that would hold up its worker.
 [[nodiscard]] std::optional<size_t> RewrittenBytesFromMemory(const DataStore& data,

@@ -179,6 +179,7 @@ void Group::Maintain(MonotonicTime now) {
   if (InService()) {
     TruncateLog(status, now);
     AgeChangesIfSpaceIsShort(now);
+    UpdateRecentValues(now);
   }
 }
 

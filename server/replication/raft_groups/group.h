@@ -23,6 +23,7 @@
 #include "server/replication/raft_groups/lock_waiters.h"
 #include "server/replication/raft_groups/log_compaction.h"
 #include "server/replication/raft_groups/membership_driver.h"
+#include "server/replication/raft_groups/recent_values.h"
 #include "server/replication/raft_groups/sampled_entries.h"
 #include "server/replication/raft_groups/snapshot_installer.h"
 #include "server/replication/raft_groups/turn_output.h"
@@ -118,6 +119,8 @@ class Group : public std::enable_shared_from_this<Group> {
   // These keep the disk from filling (group_space.cc).
   void TruncateLog(raft::RaftStatus status, MonotonicTime now);
   void CountUnapplied();
+  void UpdateRecentValues(MonotonicTime now);
+  void CountRecentValues(WriteRequest& write, MonotonicTime now);
   [[nodiscard]] bool IsExhausted(NodeId node) const;
   [[nodiscard]] bool TakeSpace(const raft::Message& message) const;
   [[nodiscard]] std::optional<Refusal> TakeSpace(const WriteRequest& write) const;
@@ -197,6 +200,10 @@ class Group : public std::enable_shared_from_this<Group> {
   raft::LogIndex handed_over_;
   raft::LogIndex applied_ = handed_over_;
   DiskSpace::Unapplied unapplied_;
+  RecentValues recent_values_;
+  raft::Term recent_values_term_;
+  // If set, `recent_values_` lacks what earlier leaders logged, until this entry is applied.
+  std::optional<raft::LogIndex> inherited_until_;
   bool awaits_space_ = false;                    // AppliedNotice::awaits_space
   std::optional<raft::LogIndex> before_chunks_;  // see ReplicaState::IndexBeforeChunks
 };

@@ -15,6 +15,7 @@ constexpr uint64_t kPauseIndex = UINT64_MAX;
 
 void Group::Write(std::shared_ptr<WriteRequest> request, MonotonicTime now) {
   node_.Wake(now);  // a follower too: whoever asks it may have found the leader dead
+  CountRecentValues(*request, now);
   if (const auto refusal = WhyNotWritten(*request)) {
     request->Refuse(*refusal);
     return;

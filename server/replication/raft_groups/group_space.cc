@@ -1,8 +1,10 @@
 // The methods of Group that keep its writes and its log within the disk's space.
 #include <algorithm>
+#include <utility>
 
 #include "server/replication/applying/command_chunks.h"
 #include "server/replication/applying/command_keys.h"
+#include "server/replication/applying/rewrites.h"
 #include "server/replication/feature_level.h"
 #include "server/replication/no_space.h"
 #include "server/replication/permanent_replica.h"
@@ -108,6 +110,41 @@ void Group::CountUnapplied() {
   }
 }
 
+void Group::UpdateRecentValues(MonotonicTime now) {
+  if (IsLeader() && std::exchange(recent_values_term_, node_.term()) != node_.term()) {
+    const bool inherits_values =
+        !spec_.owner &&
+        log_->BytesAfter(before_chunks_.value_or(applied_)) > RecentValues::kSmallBytes;
+    inherited_until_ = inherits_values ? log_->LastIndex() : applied_;
+  }
+  if (inherited_until_ && applied_ >= *inherited_until_) {
+    inherited_until_.reset();
+    auto prepared = context_->transactions.List(context_->directory);
+    for (const auto& [index, record] : prepared[spec_.group]) {
+      recent_values_.Add(record->batch(), raft::LogIndex(index), now);
+    }
+  }
+  recent_values_.Forget(
+      [this](raft::LogIndex index) {
+        return index <= applied_ && !context_->transactions.Has(spec_.group, index.value());
+      },
+      now);
+}
+
+// A write that has waited for a lock or a snapshot is counted again.
+void Group::CountRecentValues(WriteRequest& write, MonotonicTime now) {
+  if (!InService() || !IsLeader()) {
+    return;
+  }
+  UpdateRecentValues(now);
+  if (const CommandKeys keys = KeysRewrittenBy(write.command()); !keys.empty()) {
+    ProposeGathered(now);
+    write.rewritten_bytes = std::max(
+        write.rewritten_bytes.value_or(0),
+        SumOfValues(keys, [this](std::string_view key) { return recent_values_.SizeOf(key); }));
+  }
+}
+
 // To drop a message is always safe. The leader sends the entries again.
 bool Group::TakeSpace(const raft::Message& message) const {
   const auto* const append = std::get_if<raft::AppendRequest>(&message.body);
@@ -162,6 +199,11 @@ std::optional<Refusal> Group::TakeSpace(const WriteRequest& write) const {
   const DiskState own = context_->space->state();
   if (awaits_space_ || (own.level >= stops_at && !own.lasting)) {
     return NoSpaceOn(self_node_, /*is_lasting=*/false);
+  }
+  if (inherited_until_ && !KeysRewrittenBy(command).empty()) {
+    return Refusal{.reason = kv::v1::REASON_NO_LEADER,
+                   .message = "the new leader is still applying earlier writes",
+                   .retry_delay_ms = kWritesUnderWayDelayMs};
   }
   const DiskSpace::Fit fit = context_->space->Take(use, bytes);
   if (fit == DiskSpace::Fit::kYes) {

@@ -11,6 +11,21 @@ namespace quorate {
 using internal::v1::AppliedResult;
 using internal::v1::Command;
 
+namespace {
+
+// Drops the routing hints, which the client would take for those of its own request.
+absl::Status ErrorAt(const std::string& where, kv::v1::Reason reason, const absl::Status& error) {
+  const kv::v1::ErrorDetail original = DetailOf(error).value_or(kv::v1::ErrorDetail());
+  kv::v1::ErrorDetail detail;
+  detail.set_reason(reason);
+  detail.set_outcome(OutcomeOf(error));
+  detail.set_field(original.field());
+  detail.set_retry_delay_ms(original.retry_delay_ms());
+  return MakeError(detail, fmt::format("{}: {}", where, std::string(error.message())));
+}
+
+}  // namespace
+
 Command StepSender::CommandOf(TransactionKind kind, const internal::v1::AttemptId& attempt) {
   Command command;
   command.mutable_transaction()->set_kind(kind);
@@ -30,11 +45,8 @@ Coroutine<AppliedResult> StepSender::Send(GroupId group, Command command, Monoto
     co_return std::move(*answer->mutable_step());
   }
   const absl::Status& error = answer.status();
-  kv::v1::ErrorDetail detail;
-  detail.set_reason(IsForAnotherNode(error) ? kv::v1::REASON_NO_LEADER : ReasonOf(error));
-  detail.set_outcome(OutcomeOf(error));
-  detail.set_field(DetailOf(error).value_or(detail).field());
-  co_return MakeError(detail, fmt::format("{}: {}", NameOf(group), std::string(error.message())));
+  co_return ErrorAt(NameOf(group),
+                    IsForAnotherNode(error) ? kv::v1::REASON_NO_LEADER : ReasonOf(error), error);
 }
 
 Coroutine<AppliedResult> StepSender::SendToOwner(NodeId node, ReplicaId owner, Command command,
@@ -56,9 +68,8 @@ Coroutine<internal::v1::PassedAnswer> StepSender::Ask(NodeId node,
   auto answer = co_await Await<internal::v1::PassedAnswer>(
       [&](auto done) { parts().client->Ask(node, std::move(request), deadline, std::move(done)); });
   if (!answer.ok()) {
-    co_return MakeError(
-        ReasonOf(answer.status()), OutcomeOf(answer.status()),
-        fmt::format("node {}: {}", node.value(), std::string(answer.status().message())));
+    co_return ErrorAt(fmt::format("node {}", node.value()), ReasonOf(answer.status()),
+                      answer.status());
   }
   co_return answer;
 }

@@ -37,6 +37,15 @@ class FillingDiskTest : public ::testing::TestWithParam<client::Replication>,
   }
 
   SimDisk& Disk(uint32_t machine) { return cluster_.machine(machine).disk(); }
+  void OnApplyLoops(void (SimExecutor::*call)(), uint32_t first_machine = 1) {
+    for (uint32_t machine = first_machine; machine <= 3; ++machine) {
+      if (cluster_.IsRunning(machine)) {
+        for (Executor* const loop : cluster_.machine(machine).runtime().apply) {
+          (dynamic_cast<SimExecutor&>(*loop).*call)();
+        }
+      }
+    }
+  }
   client::WriteResult PutLarge(int key) {
     return Write(kExpiring, KeyOf(key), std::string(kValueBytes, 'v'));
   }
@@ -96,18 +105,13 @@ TEST_P(FillingDiskTest, EntriesThatAreAppliedLateStillFit) {
   job.set_job_id(1);
   ASSERT_TRUE(Send(job).ok());
   scheduler_.RunFor(2 * kSecond);
-  const auto& loops = cluster_.machine(3).runtime().apply;
-  for (Executor* const loop : loops) {
-    dynamic_cast<SimExecutor&>(*loop).Pause();
-  }
+  OnApplyLoops(&SimExecutor::Pause, /*first_machine=*/3);
   for (int key = 0; key * kValueBytes < kDiskBytes * 2 / 3; ++key) {
     client_.core().Put(kExpiring, KeyOf(key), std::string(kValueBytes, 'v'), {.timeout = kSecond},
                        [](const auto& /*put*/) {});
     scheduler_.RunFor(std::chrono::milliseconds(5));
   }
-  for (Executor* const loop : loops) {
-    dynamic_cast<SimExecutor&>(*loop).Resume();
-  }
+  OnApplyLoops(&SimExecutor::Resume, /*first_machine=*/3);
   scheduler_.RunFor(kSecond);
   EXPECT_EQ(Disk(3).counts().writes_without_space, 0);
   ExpectKeys("config", 4, "v");
@@ -311,6 +315,36 @@ TEST_P(RecoveryWithoutRoomTest, ThePartitionReturnsOnceItsCopyFits) {
 INSTANTIATE_TEST_SUITE_P(Raft, RecoveryWithoutRoomTest,
                          ::testing::Values(client::Replication::kRaft));
 
+using TouchOnFullDiskTest = FillingDiskTest;
+
+TEST_P(TouchOnFullDiskTest, TouchingAllKeysAtOnceLeavesRoomForDeletes) {
+  const int stored = Fill();
+  int touched = 0;
+  for (int key = 0; key < stored; ++key) {
+    client_.core().Touch(kExpiring, KeyOf(key),
+                         {.timeout = 10 * kSecond, .ttl = std::chrono::hours(1)},
+                         [&touched](const auto& touch) {
+                           touched += touch.ok() ? 1 : 0;
+                           EXPECT_NE(touch.outcome, client::Outcome::kUnknown) << touch.status;
+                         });
+  }
+  scheduler_.RunFor(15 * kSecond);
+  EXPECT_GT(touched, 0);
+  EXPECT_TRUE(Await<client::WriteResult>([&](auto done) {
+                client_.core().Delete(kExpiring, KeyOf(0), {.timeout = 10 * kSecond}, done);
+              }).ok());
+}
+
+INSTANTIATE_TEST_SUITE_P(Raft, TouchOnFullDiskTest, ::testing::Values(client::Replication::kRaft));
+
+// Appends touches of one key that rewrite more than a disk holds.
+client::BatchOperations TouchesOf(const std::string& key, client::BatchOperations steps = {}) {
+  for (int touch = 0; touch < 500; ++touch) {
+    steps.Touch(key, std::chrono::hours(1));
+  }
+  return steps;
+}
+
 // Small commands that write much.
 class RewriteTest : public FillingDiskTest {
  protected:
@@ -375,12 +409,44 @@ TEST_P(RewriteTest, ABatchWhoseTouchesDoNotFitIsRefused) {
 TEST_P(RewriteTest, TouchesOfABatchsOwnValueCount) {
   client::BatchOperations steps;
   steps.Put("new", std::string(kValueBytes, 'v'));
-  for (int touch = 0; touch < 500; ++touch) {
-    steps.Touch("new", kTtl);
-  }
   const auto batch = Await<client::BatchResult>(
-      [&](auto done) { client_.core().Batch(kExpiring, steps, {}, done); });
+      [&](auto done) { client_.core().Batch(kExpiring, TouchesOf("new", steps), {}, done); });
   EXPECT_EQ(batch.outcome, client::Outcome::kNotDone);
+}
+
+TEST_P(RewriteTest, TouchesOfAValueInFlightCount) {
+  LeaveFree(6 << 20);
+  client_.core().Put(kExpiring, "new", std::string(kValueBytes, 'v'), {}, Counted());
+  // The put is committed, but not stored, when the touches arrive.
+  OnApplyLoops(&SimExecutor::Pause);
+  scheduler_.RunFor(kSecond / 20);
+  client_.core().Batch(kExpiring, TouchesOf("new"), {.timeout = kSecond}, Counted());
+  scheduler_.RunFor(kSecond / 20);
+  OnApplyLoops(&SimExecutor::Resume);
+  scheduler_.RunFor(2 * kSecond);
+  EXPECT_EQ(done_, 1);
+  ExpectSmallWritesToGoOn();
+}
+
+TEST_P(RewriteTest, TouchesOfAValueThatANewLeaderInheritsCount) {
+  LeaveFree(6 << 20);
+  OnApplyLoops(&SimExecutor::Pause);
+  client_.core().Put("config", "new", std::string(kValueBytes, 'v'), {.timeout = kSecond / 20},
+                     [](const auto& /*unknown*/) {});
+  scheduler_.RunFor(kSecond / 10);
+  const auto view = cluster_.node(1)->cluster_view();
+  const GroupId group(view->keyspace("config")->partitions(0).group_id());
+  for (uint32_t machine = 1; machine <= 3; ++machine) {
+    if (cluster_.node(machine)->replica_host()->LedTerm(group) != 0) {
+      cluster_.Crash(machine, CrashKind::kProcess);
+    }
+  }
+  client_.core().Batch("config", TouchesOf("new"), {.timeout = 10 * kSecond},
+                       [](const auto& touches) { EXPECT_FALSE(touches.ok()); });
+  scheduler_.RunFor(4 * kSecond);
+  OnApplyLoops(&SimExecutor::Resume);
+  scheduler_.RunFor(7 * kSecond);
+  ExpectSmallWritesToGoOn();
 }
 
 TEST_P(RewriteTest, ATransactionIsNotRetriedOnAFullDisk) {
@@ -464,6 +530,21 @@ TEST_F(ResolveOnFullDiskTest, APreparedTransactionKeepsItsRoom) {
   Revive(coordinator);
   EXPECT_EQ(Read("b", "99").value.size(), value.size());
   EXPECT_EQ(disk.counts().writes_without_space, 0);
+}
+
+TEST_F(ResolveOnFullDiskTest, TouchesOfAPreparedValueCount) {
+  const std::string value(32 << 10, 'v');
+  const uint32_t coordinator = LeaderOf("a");
+  const uint32_t machine =
+      Interrupt({{"b", {.kind = Kind::kPut, .key = "k", .value = value}}}, "a", "b");
+  cluster_.Crash(coordinator, CrashKind::kProcess);
+  cluster_.machine(machine).disk().SetSize(24 << 20);
+  ASSERT_TRUE(cluster_.Start(machine).ok());
+  EXPECT_TRUE(Write("b", "other", "0").ok());
+  scheduler_.RunFor(3 * kSecond);
+  const auto touches = Await<client::BatchResult>(
+      [&](auto done) { client_.core().Batch("b", TouchesOf("k"), {}, done); });
+  EXPECT_EQ(ReasonOf(touches.status), kv::v1::REASON_QUOTA_EXCEEDED) << touches.status;
 }
 
 INSTANTIATE_TEST_SUITE_P(Raft, RewriteTest, ::testing::Values(client::Replication::kRaft));
