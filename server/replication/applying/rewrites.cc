@@ -141,7 +141,7 @@ bool TakeSpaceForRewrite(const HostContext& context, const ReplicaState& replica
       bytes = BytesOfResolve(*found->second, size_of);
     }
   }
-  if (context.space->IsOvercommitted()) {
+  if (context.space->IsOvercommitted() && StoresValue(command)) {
     bytes += command.ByteSizeLong();
   } else if (bytes <= kNegligibleRewriteBytes) {
     return true;

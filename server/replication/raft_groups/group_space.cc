@@ -112,16 +112,17 @@ void Group::CountUnapplied() {
 
 void Group::UpdateRecentValues(MonotonicTime now) {
   if (IsLeader() && std::exchange(recent_values_term_, node_.term()) != node_.term()) {
-    const bool inherits_values =
-        !spec_.owner &&
-        log_->BytesAfter(before_chunks_.value_or(applied_)) > RecentValues::kSmallBytes;
-    inherited_until_ = inherits_values ? log_->LastIndex() : applied_;
+    const raft::LogIndex last = log_->LastIndex();
+    const raft::LogIndex next(applied_.value() + 1);
+    const bool inherits =
+        !spec_.owner && next <= last && log_->TermAt(next).value_or(raft::Term()) != node_.term();
+    inherited_until_ = inherits ? last : applied_;
   }
   if (inherited_until_ && applied_ >= *inherited_until_) {
     inherited_until_.reset();
     auto prepared = context_->transactions.List(context_->directory);
     for (const auto& [index, record] : prepared[spec_.group]) {
-      recent_values_.Add(record->batch(), raft::LogIndex(index), now);
+      recent_values_.Add(record->batch(), raft::LogIndex(index));
     }
   }
   recent_values_.Forget(
@@ -137,11 +138,11 @@ void Group::CountRecentValues(WriteRequest& write, MonotonicTime now) {
     return;
   }
   UpdateRecentValues(now);
-  if (const CommandKeys keys = KeysRewrittenBy(write.command()); !keys.empty()) {
+  if (!KeysRewrittenBy(write.command()).empty()) {
     ProposeGathered(now);
-    write.rewritten_bytes = std::max(
-        write.rewritten_bytes.value_or(0),
-        SumOfValues(keys, [this](std::string_view key) { return recent_values_.SizeOf(key); }));
+    // Both may count the same values. If not, the room taken for the log covers the smaller.
+    write.rewritten_bytes =
+        std::max(write.rewritten_bytes.value_or(0), recent_values_.RewrittenBy(write.command()));
   }
 }
 
@@ -209,9 +210,12 @@ std::optional<Refusal> Group::TakeSpace(const WriteRequest& write) const {
   if (fit == DiskSpace::Fit::kYes) {
     return std::nullopt;
   }
-  Refusal refusal = NoSpaceOn(
-      self_node_, fit == DiskSpace::Fit::kNo && (own.lasting || own.level == DiskLevel::kHasRoom),
-      /*takes_deletes=*/own.level != DiskLevel::kExhausted);
+  // A recent value may never be stored.
+  const bool is_lasting = fit == DiskSpace::Fit::kNo &&
+                          (own.lasting || own.level == DiskLevel::kHasRoom) &&
+                          recent_values_.RewrittenBy(command) == 0;
+  Refusal refusal = NoSpaceOn(self_node_, is_lasting,
+                              /*takes_deletes=*/own.level != DiskLevel::kExhausted);
   refusal.retry_delay_ms =
       fit == DiskSpace::Fit::kLater ? kWritesUnderWayDelayMs : refusal.retry_delay_ms;
   return refusal;

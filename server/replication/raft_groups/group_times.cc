@@ -79,7 +79,7 @@ absl::StatusOr<raft::LogIndex> Group::Propose(WriteRequest& request, MonotonicTi
   if (!position.ok()) {
     return position.status();
   }
-  recent_values_.Add(request.command(), position->index, now);
+  recent_values_.Add(request.command(), position->index);
   times_.Proposed(stamp, now);
   context_->SawStamp(stamp);
   request.MarkProposed(position->term, position->index);

@@ -1,46 +1,50 @@
 #include "server/replication/raft_groups/recent_values.h"
 
-#include <cstdint>
 #include <functional>
+
+#include "server/replication/applying/rewrites.h"
 
 namespace quorate {
 namespace {
 
+constexpr size_t kSmallBytes = 1024;
 constexpr Duration kKeptFor = std::chrono::seconds(1);
 
 size_t HashOf(std::string_view key) { return std::hash<std::string_view>()(key); }
 
 }  // namespace
 
-void RecentValues::Add(const internal::v1::Command& command, raft::LogIndex index,
-                       MonotonicTime now) {
-  const Proposal proposal{.index = index, .at = now};
-  Add(command.put().key(), command.put().value(), proposal);
-  Add(command.sibling_write().key(), command.sibling_write().value(), proposal);
-  Add(command.batch(), index, now);
+void RecentValues::Add(const internal::v1::Command& command, raft::LogIndex index) {
+  Add(command.put().key(), command.put().value(), index);
+  Add(command.sibling_write().key(), command.sibling_write().value(), index);
+  Add(command.batch(), index);
 }
 
-void RecentValues::Add(const internal::v1::BatchCommand& batch, raft::LogIndex index,
-                       MonotonicTime now) {
+void RecentValues::Add(const internal::v1::BatchCommand& batch, raft::LogIndex index) {
   for (const internal::v1::BatchStep& step : batch.steps()) {
-    Add(step.put().key(), step.put().value(), {.index = index, .at = now});
+    Add(step.put().key(), step.put().value(), index);
   }
 }
 
-void RecentValues::Add(std::string_view key, std::string_view value, Proposal proposal) {
+void RecentValues::Add(std::string_view key, std::string_view value, raft::LogIndex index) {
   if (value.size() > kSmallBytes) {
-    values_[{HashOf(key), value.size()}] = proposal;
+    values_[{HashOf(key), value.size(), index.value()}] = false;
   }
 }
 
 size_t RecentValues::SizeOf(std::string_view key) const {
   const size_t hash = HashOf(key);
-  auto found = values_.upper_bound({hash, SIZE_MAX});
+  auto found = values_.upper_bound({hash, SIZE_MAX, 0});
   if (found == values_.begin()) {
     return 0;
   }
-  --found;
-  return found->first.first == hash ? found->first.second : 0;
+  const auto& [found_hash, bytes, index] = (--found)->first;
+  return found_hash == hash ? bytes : 0;
+}
+
+size_t RecentValues::RewrittenBy(const internal::v1::Command& command) const {
+  return SumOfValues(KeysRewrittenBy(command),
+                     [this](std::string_view key) { return SizeOf(key); });
 }
 
 void RecentValues::Forget(absl::FunctionRef<bool(raft::LogIndex)> is_stored, MonotonicTime now) {
@@ -48,9 +52,10 @@ void RecentValues::Forget(absl::FunctionRef<bool(raft::LogIndex)> is_stored, Mon
     return;
   }
   forgot_at_ = now;
-  absl::erase_if(values_, [&](const auto& each) {
-    return now - each.second.at >= kKeptFor && is_stored(each.second.index);
-  });
+  absl::erase_if(values_, [](const auto& each) { return each.second; });
+  for (auto& [value, stored] : values_) {
+    stored = is_stored(raft::LogIndex(std::get<2>(value)));
+  }
 }
 
 }  // namespace quorate
