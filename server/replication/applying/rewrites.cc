@@ -73,9 +73,11 @@ size_t SumOfValues(const CommandKeys& keys, SizeOfValue size_of) {
 }
 
 std::optional<size_t> RewrittenBytesFromMemory(const DataStore& data, ReplicaId replica,
-                                               const internal::v1::Command& command) {
+                                               const internal::v1::Command& command,
+                                               bool expects_large_values) {
   const CommandKeys keys = KeysRewrittenBy(command);
-  if (keys.size() > kMeasuredKeysMax) {
+  // The renewal of a lock must not wait behind large values.
+  if (keys.size() > (expects_large_values && !MayRenewLock(command) ? 0 : kMeasuredKeysMax)) {
     return std::nullopt;
   }
   size_t bytes = OwnBytesTouchedBy(command);

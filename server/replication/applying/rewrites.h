@@ -17,6 +17,10 @@
 
 namespace quorate {
 
+[[nodiscard]] inline bool MayRenewLock(const internal::v1::Command& command) {
+  return command.touch().condition().test_case() != kv::v1::Condition::TEST_NOT_SET;
+}
+
 using SizeOfValue = absl::FunctionRef<size_t(std::string_view key)>;
 
 [[nodiscard]] CommandKeys KeysRewrittenBy(const internal::v1::Command& command);
@@ -26,7 +30,8 @@ using SizeOfValue = absl::FunctionRef<size_t(std::string_view key)>;
 // Estimates the bytes that a new command will rewrite, unless that would hold up its worker.
 [[nodiscard]] std::optional<size_t> RewrittenBytesFromMemory(const DataStore& data,
                                                              ReplicaId replica,
-                                                             const internal::v1::Command& command);
+                                                             const internal::v1::Command& command,
+                                                             bool expects_large_values);
 // If it would, this sets `write->rewritten_bytes` on the readers, and then calls `done` there.
 void MeasureRewrite(HostContext* context, ReplicaId replica,
                     const std::shared_ptr<WriteRequest>& write, Task done);

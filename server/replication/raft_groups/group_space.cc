@@ -189,7 +189,7 @@ std::optional<Refusal> Group::TakeSpace(const WriteRequest& write) const {
   const size_t bytes = write.bytes() + write.rewritten_bytes.value_or(0);
   // Coordinators refuse new values. What still reaches an owner repairs it, or ends an atomic read.
   const bool is_new_value =
-      use == Use::kValue && StoresValue(command) && (!spec_.owner || IsPermanent(spec_.self));
+      use == Use::kValue && !MayRenewLock(command) && (!spec_.owner || IsPermanent(spec_.self));
   const DiskLevel stops_at = use == Use::kCopy ? DiskLevel::kLow
                              : is_new_value    ? DiskLevel::kFull
                                                : DiskLevel::kExhausted;

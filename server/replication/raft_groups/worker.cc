@@ -33,6 +33,10 @@ constexpr int kHeldBackFlushesMax = 256;
 // An owner that the rollback check holds for longer is not about to start, so stand-ins replace it.
 constexpr Duration kPeersAnswerWithin = std::chrono::seconds(3);
 
+// To look up a value copies it, even from memory. After a large one, that is left to the readers.
+constexpr size_t kLargeRewriteBytes = size_t{16} << 10;
+constexpr Duration kLargeValuesExpectedFor = std::chrono::milliseconds(100);
+
 void RefuseAsClosed(Worker::Input& input) {
   if (auto* write = std::get_if<std::shared_ptr<WriteRequest>>(&input)) {
     (*write)->Refuse(WorkerClosed());
@@ -389,8 +393,11 @@ void Worker::Take(std::shared_ptr<WriteRequest>& request) {
   }
   const ReplicaId replica = group->spec().self;
   if (!request->rewritten_bytes && group->IsLeader()) {
-    request->rewritten_bytes =
-        RewrittenBytesFromMemory(*context_->data, replica, request->command());
+    request->rewritten_bytes = RewrittenBytesFromMemory(
+        *context_->data, replica, request->command(), now_ < expects_large_values_until_);
+  }
+  if (request->rewritten_bytes > kLargeRewriteBytes) {
+    expects_large_values_until_ = now_ + kLargeValuesExpectedFor;
   }
   if (request->rewritten_bytes || !group->IsLeader()) {
     group->Write(std::move(request), now_);

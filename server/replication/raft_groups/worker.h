@@ -169,6 +169,7 @@ class Worker final : public AppliedSink, public std::enable_shared_from_this<Wor
   std::optional<std::pair<MonotonicTime, TimerId>> deadline_timer_;
   std::vector<std::shared_ptr<Group>> dirty_;
   ImpairedNodes impaired_;
+  MonotonicTime expects_large_values_until_;
   AppendBudget appends_;
   ExpirySchedule expiries_;
   // The groups that get ticks: all that are not quiet.

@@ -107,6 +107,22 @@ TEST_F(ColdDataTest, AReadHoldsUpNoWriteAndShowsItsOwnMoment) {
   EXPECT_EQ(sizes, (std::vector<size_t>{5000, 5000, 5000, 0}));
 }
 
+TEST_F(ColdDataTest, TouchesOfLargeValuesHoldUpNoLock) {
+  Load(0);
+  ASSERT_FALSE(Waits(cluster_.Put(1, {.key = "large", .value = std::string(64 << 10, 'v')})));
+  ASSERT_FALSE(Waits(cluster_.Put(1, {.key = "lock", .value = "mine"})));
+  Command touch;
+  touch.mutable_touch()->set_key("large");
+  const auto first = cluster_.Write(1, touch);
+  const auto second = cluster_.Write(1, touch);
+  touch.mutable_touch()->set_key("lock");
+  touch.mutable_touch()->mutable_condition()->set_if_value("mine");
+  EXPECT_FALSE(Waits(cluster_.Write(1, touch)));
+  EXPECT_FALSE(Waits(first));
+  EXPECT_TRUE(Waits(second)) << "the readers look it up, not the worker";
+  Release(second);
+}
+
 TEST_F(ColdDataTest, AReadThatItsReplicaDoesNotOutliveIsNotAbsent) {
   Load(1);
   const auto get = cluster_.Get(1, Key(1));

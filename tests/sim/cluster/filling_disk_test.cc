@@ -236,7 +236,7 @@ TEST_P(FillingDiskTest, OneSmallDiskStopsNoWriteAndCatchesUpLater) {
   for (int key = 0; key < 300; ++key) {
     const client::WriteResult put = PutLarge(key);
     ASSERT_TRUE(put.ok()) << key << ": " << put.status;
-    scheduler_.RunFor(kSecond / 20);
+    scheduler_.RunFor(std::chrono::milliseconds(50));
   }
   EXPECT_THAT(HealthText(), ::testing::HasSubstr("DISK IS FULL"));
   Disk(2).LeaveFree(std::nullopt);
@@ -317,19 +317,21 @@ INSTANTIATE_TEST_SUITE_P(Raft, RecoveryWithoutRoomTest,
 
 using TouchOnFullDiskTest = FillingDiskTest;
 
-TEST_P(TouchOnFullDiskTest, TouchingAllKeysAtOnceLeavesRoomForDeletes) {
+TEST_P(TouchOnFullDiskTest, TouchingAllKeysAtOnceLeavesRoomForLocksAndDeletes) {
   const int stored = Fill();
-  int touched = 0;
   for (int key = 0; key < stored; ++key) {
     client_.core().Touch(kExpiring, KeyOf(key),
                          {.timeout = 10 * kSecond, .ttl = std::chrono::hours(1)},
-                         [&touched](const auto& touch) {
-                           touched += touch.ok() ? 1 : 0;
+                         [](const auto& touch) {
                            EXPECT_NE(touch.outcome, client::Outcome::kUnknown) << touch.status;
                          });
   }
   scheduler_.RunFor(15 * kSecond);
-  EXPECT_GT(touched, 0);
+  client::WriteOptions renewal{.timeout = kSecond, .ttl = std::chrono::hours(1)};
+  renewal.condition.if_version = Read(kExpiring, KeyOf(0)).version;
+  EXPECT_TRUE(Await<client::WriteResult>([&](auto done) {
+                client_.core().Touch(kExpiring, KeyOf(0), renewal, done);
+              }).ok());
   EXPECT_TRUE(Await<client::WriteResult>([&](auto done) {
                 client_.core().Delete(kExpiring, KeyOf(0), {.timeout = 10 * kSecond}, done);
               }).ok());
@@ -350,6 +352,7 @@ class RewriteTest : public FillingDiskTest {
  protected:
   using Kind = client::BatchOperation::Kind;
   static constexpr std::chrono::hours kTtl{1};
+  static constexpr std::chrono::milliseconds kBriefly{100};
 
   RewriteTest() { WriteKeys(kExpiring, kKeys, std::string(kValueBytes, 'v')); }
 
@@ -365,6 +368,13 @@ class RewriteTest : public FillingDiskTest {
       done_ += result.ok() ? 1 : 0;
       EXPECT_NE(result.outcome, client::Outcome::kUnknown) << result.status;
     };
+  }
+  void TouchEach() {
+    for (int key = 0; key < kKeys; ++key) {
+      client_.core().Touch(kExpiring, KeyOf(key), {.timeout = 10 * kSecond, .ttl = kTtl},
+                           Counted());
+    }
+    scheduler_.RunFor(11 * kSecond);
   }
   client::BatchResult TouchAll() {
     client::BatchOperations touches;
@@ -391,17 +401,21 @@ class RewriteTest : public FillingDiskTest {
 };
 
 TEST_P(RewriteTest, ManyTouchesLeaveRoomForSmallWrites) {
-  LeaveFree(3500 << 10);
-  for (int key = 0; key < kKeys; ++key) {
-    client_.core().Touch(kExpiring, KeyOf(key), {.timeout = 10 * kSecond, .ttl = kTtl}, Counted());
-  }
-  scheduler_.RunFor(11 * kSecond);
+  LeaveFree(5 << 20);
+  TouchEach();
   EXPECT_GT(done_, 0);
   ExpectSmallWritesToGoOn();
 }
 
+TEST_P(RewriteTest, ALeaderWithRoomDoesNotExhaustItsFollowers) {
+  LeaveFree(3500 << 10, /*first_machine=*/2);
+  scheduler_.RunFor(8 * kSecond);
+  TouchEach();
+  ExpectSmallWritesToGoOn();
+}
+
 TEST_P(RewriteTest, ABatchWhoseTouchesDoNotFitIsRefused) {
-  LeaveFree(3500 << 10);
+  LeaveFree(5 << 20);
   EXPECT_EQ(TouchAll().outcome, client::Outcome::kNotDone);
   ExpectSmallWritesToGoOn();
 }
@@ -419,9 +433,9 @@ TEST_P(RewriteTest, TouchesOfAValueInFlightCount) {
   client_.core().Put(kExpiring, "new", std::string(kValueBytes, 'v'), {}, Counted());
   // The put is committed, but not stored, when the touches arrive.
   OnApplyLoops(&SimExecutor::Pause);
-  scheduler_.RunFor(kSecond / 20);
+  scheduler_.RunFor(kBriefly);
   client_.core().Batch(kExpiring, TouchesOf("new"), {.timeout = kSecond}, Counted());
-  scheduler_.RunFor(kSecond / 20);
+  scheduler_.RunFor(kBriefly);
   OnApplyLoops(&SimExecutor::Resume);
   scheduler_.RunFor(2 * kSecond);
   EXPECT_EQ(done_, 1);
@@ -431,9 +445,9 @@ TEST_P(RewriteTest, TouchesOfAValueInFlightCount) {
 TEST_P(RewriteTest, TouchesOfAValueThatANewLeaderInheritsCount) {
   LeaveFree(6 << 20);
   OnApplyLoops(&SimExecutor::Pause);
-  client_.core().Put("config", "new", std::string(kValueBytes, 'v'), {.timeout = kSecond / 20},
+  client_.core().Put("config", "new", std::string(kValueBytes, 'v'), {.timeout = kBriefly},
                      [](const auto& /*unknown*/) {});
-  scheduler_.RunFor(kSecond / 10);
+  scheduler_.RunFor(kBriefly);
   const auto view = cluster_.node(1)->cluster_view();
   const GroupId group(view->keyspace("config")->partitions(0).group_id());
   for (uint32_t machine = 1; machine <= 3; ++machine) {
@@ -441,8 +455,10 @@ TEST_P(RewriteTest, TouchesOfAValueThatANewLeaderInheritsCount) {
       cluster_.Crash(machine, CrashKind::kProcess);
     }
   }
-  client_.core().Batch("config", TouchesOf("new"), {.timeout = 10 * kSecond},
-                       [](const auto& touches) { EXPECT_FALSE(touches.ok()); });
+  client_.core().Batch(
+      "config", TouchesOf("new"), {.timeout = 10 * kSecond}, [](const auto& touches) {
+        EXPECT_EQ(ReasonOf(touches.status), kv::v1::REASON_QUOTA_EXCEEDED) << touches.status;
+      });
   scheduler_.RunFor(4 * kSecond);
   OnApplyLoops(&SimExecutor::Resume);
   scheduler_.RunFor(7 * kSecond);
@@ -463,7 +479,7 @@ TEST_P(RewriteTest, ATransactionIsNotRetriedOnAFullDisk) {
 }
 
 TEST_P(RewriteTest, ReadsThatAreStoredForRetriesCount) {
-  LeaveFree(3500 << 10);
+  LeaveFree(5 << 20);
   for (int run = 0; run < 200; ++run) {
     client_.core().Transact({{kExpiring, {.kind = Kind::kGet, .key = KeyOf(run)}},
                              {kExpiring, {.kind = Kind::kDelete, .key = KeyOf(run)}}},

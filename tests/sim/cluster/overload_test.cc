@@ -135,7 +135,7 @@ TEST_F(LeavingLeadersTest, ADrainOfLeadersOutlastsARestartAndCostsNoAvailability
   ASSERT_TRUE(cluster_.Start(2).ok());
   for (int round = 0; round < 400; ++round) {
     WriteKeys(kExpiring, 16, "v");  // a quiet group would keep its leader anyway
-    scheduler_.RunFor(kSecond / 20);
+    scheduler_.RunFor(std::chrono::milliseconds(50));
     ASSERT_EQ(LedBy(2), 0);
   }
   EXPECT_EQ(ReplicasOn(2, kExpiring).size(), 8);
