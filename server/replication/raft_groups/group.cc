@@ -179,7 +179,7 @@ void Group::Maintain(MonotonicTime now) {
   if (InService()) {
     TruncateLog(status, now);
     AgeChangesIfSpaceIsShort(now);
-    UpdateRecentValues(now);
+    recent_values_.Update(applied_, now);
   }
 }
 

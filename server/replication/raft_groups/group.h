@@ -119,7 +119,6 @@ class Group : public std::enable_shared_from_this<Group> {
   // These keep the disk from filling (group_space.cc).
   void TruncateLog(raft::RaftStatus status, MonotonicTime now);
   void CountUnapplied();
-  void UpdateRecentValues(MonotonicTime now);
   void CountRecentValues(WriteRequest& write, MonotonicTime now);
   [[nodiscard]] bool IsExhausted(NodeId node) const;
   [[nodiscard]] bool TakeSpace(const raft::Message& message) const;
@@ -200,10 +199,7 @@ class Group : public std::enable_shared_from_this<Group> {
   raft::LogIndex handed_over_;
   raft::LogIndex applied_ = handed_over_;
   DiskSpace::Unapplied unapplied_;
-  RecentValues recent_values_;
-  raft::Term recent_values_term_;
-  // If set, `recent_values_` lacks what earlier leaders logged, until this entry is applied.
-  std::optional<raft::LogIndex> inherited_until_;
+  RecentValues recent_values_{context_, spec_.group};
   bool awaits_space_ = false;                    // AppliedNotice::awaits_space
   std::optional<raft::LogIndex> before_chunks_;  // see ReplicaState::IndexBeforeChunks
 };

@@ -1,6 +1,5 @@
 // The methods of Group that keep its writes and its log within the disk's space.
 #include <algorithm>
-#include <utility>
 
 #include "server/replication/applying/command_chunks.h"
 #include "server/replication/applying/command_keys.h"
@@ -110,34 +109,13 @@ void Group::CountUnapplied() {
   }
 }
 
-void Group::UpdateRecentValues(MonotonicTime now) {
-  if (IsLeader() && std::exchange(recent_values_term_, node_.term()) != node_.term()) {
-    const raft::LogIndex last = log_->LastIndex();
-    const raft::LogIndex next(applied_.value() + 1);
-    const bool inherits =
-        !spec_.owner && next <= last && log_->TermAt(next).value_or(raft::Term()) != node_.term();
-    inherited_until_ = inherits ? last : applied_;
-  }
-  if (inherited_until_ && applied_ >= *inherited_until_) {
-    inherited_until_.reset();
-    auto prepared = context_->transactions.List(context_->directory);
-    for (const auto& [index, record] : prepared[spec_.group]) {
-      recent_values_.Add(record->batch(), raft::LogIndex(index));
-    }
-  }
-  recent_values_.Forget(
-      [this](raft::LogIndex index) {
-        return index <= applied_ && !context_->transactions.Has(spec_.group, index.value());
-      },
-      now);
-}
-
 // A write that has waited for a lock or a snapshot is counted again.
 void Group::CountRecentValues(WriteRequest& write, MonotonicTime now) {
   if (!InService() || !IsLeader()) {
     return;
   }
-  UpdateRecentValues(now);
+  recent_values_.Lead(node_.term(), *log_, applied_);
+  recent_values_.Update(applied_, now);
   if (!KeysRewrittenBy(write.command()).empty()) {
     ProposeGathered(now);
     // Both may count the same values. If not, the room taken for the log covers the smaller.
@@ -201,7 +179,7 @@ std::optional<Refusal> Group::TakeSpace(const WriteRequest& write) const {
   if (awaits_space_ || (own.level >= stops_at && !own.lasting)) {
     return NoSpaceOn(self_node_, /*is_lasting=*/false);
   }
-  if (inherited_until_ && !KeysRewrittenBy(command).empty()) {
+  if (!spec_.owner && !recent_values_.IsComplete() && !KeysRewrittenBy(command).empty()) {
     return Refusal{.reason = kv::v1::REASON_NO_LEADER,
                    .message = "the new leader is still applying earlier writes",
                    .retry_delay_ms = kWritesUnderWayDelayMs};

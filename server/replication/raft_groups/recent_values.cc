@@ -1,6 +1,7 @@
 #include "server/replication/raft_groups/recent_values.h"
 
 #include <functional>
+#include <utility>
 
 #include "server/replication/applying/rewrites.h"
 
@@ -47,14 +48,31 @@ size_t RecentValues::RewrittenBy(const internal::v1::Command& command) const {
                      [this](std::string_view key) { return SizeOf(key); });
 }
 
-void RecentValues::Forget(absl::FunctionRef<bool(raft::LogIndex)> is_stored, MonotonicTime now) {
+void RecentValues::Lead(raft::Term term, const GroupLog& log, raft::LogIndex applied) {
+  if (std::exchange(term_, term) != term) {
+    const raft::LogIndex last = log.LastIndex();
+    const raft::LogIndex next(applied.value() + 1);
+    const bool inherits = next <= last && log.TermAt(next).value_or(raft::Term()) != term;
+    inherited_until_ = inherits ? last : applied;
+  }
+}
+
+void RecentValues::Update(raft::LogIndex applied, MonotonicTime now) {
+  if (inherited_until_ && applied >= *inherited_until_) {
+    inherited_until_.reset();
+    auto prepared = context_->transactions.List(context_->directory);
+    for (const auto& [index, record] : prepared[group_]) {
+      Add(record->batch(), raft::LogIndex(index));
+    }
+  }
   if (now - forgot_at_ < kKeptFor) {
     return;
   }
   forgot_at_ = now;
   absl::erase_if(values_, [](const auto& each) { return each.second; });
   for (auto& [value, stored] : values_) {
-    stored = is_stored(raft::LogIndex(std::get<2>(value)));
+    const uint64_t index = std::get<2>(value);
+    stored = index <= applied.value() && !context_->transactions.Has(group_, index);
   }
 }
 
