@@ -28,6 +28,12 @@ constexpr Duration kRestMax = milliseconds(2000);
 constexpr size_t kRetryDelayStepMs = 800;
 constexpr size_t kRetryDelayMsMin = 50;
 constexpr size_t kRetryDelayMsMax = 2500;
+// To read and refuse a flood of calls takes much of the node. So it counts as this much work in
+// flight, and its retries wait a step longer for each generation that it lasts.
+constexpr size_t kFloodBytes = size_t{40} << 10;
+constexpr size_t kFloodRefusedBytesMin = size_t{512} << 10;
+constexpr size_t kFloodDelayStepMs = 2500;
+constexpr int kFloodGenerationsMax = 3;
 constexpr Duration kPressedFor = milliseconds(2000);
 // Bulk work that disturbs nobody may take this long before it is held back.
 constexpr Duration kBulkLatencyTarget = milliseconds(200);
@@ -94,9 +100,14 @@ const std::shared_ptr<AdmissionWindow::Account>& AdmissionWindow::AccountOf(
   return account;
 }
 
+size_t AdmissionWindow::ShareUsedBy(const Account& account) const {
+  const bool floods_others = account.flood_generations > 0 && accounts_.size() > 1;
+  return account.inflight + (floods_others ? kFloodBytes : 0);
+}
+
 bool AdmissionWindow::Fits(const Account& account, size_t cost, MonotonicTime now) {
   if (now >= account.rests_until &&
-      (account.inflight == 0 || account.inflight + cost <= ShareOf(account).bytes)) {
+      (account.inflight == 0 || ShareUsedBy(account) + cost <= ShareOf(account).bytes)) {
     return true;
   }
   // It has much in flight only because others have slowed the node down.
@@ -126,7 +137,7 @@ AdmissionWindow::Slot AdmissionWindow::Take(const std::shared_ptr<Account>& acco
   account->admitted_lately += cost;
   admitted_lately_ += cost;
   Share& share = ShareOf(*account);
-  share.peak_bytes = std::max(share.peak_bytes, account->inflight);
+  share.peak_bytes = std::max(share.peak_bytes, ShareUsedBy(*account));
   return {.account = account, .cost = cost, .lapses_in = lapses_in, .taken = now};
 }
 
@@ -140,14 +151,19 @@ absl::Status AdmissionWindow::Refuse(Account* account, size_t cost, Duration tim
       std::clamp(kRetryDelayStepMs * account->refused_lately / (account->admitted_lately + 1),
                  kRetryDelayMsMin, kRetryDelayMsMax);
   // Clients that were refused together must not return together.
-  const Duration delay =
+  Duration delay =
       milliseconds((delay_ms / 2) + UniformBelow(random_, delay_ms) + ResendDelayMs(cost));
   const Duration delay_max = account->kind == Kind::kLock
                                  ? milliseconds(kRetryDelayMsMin)
                                  : std::max<Duration>(time_left / 2, milliseconds(1));
+  delay = std::min(delay, delay_max);
+  if (account->flood_generations > 0) {
+    const size_t least_ms = kFloodDelayStepMs * account->flood_generations;
+    delay = std::min<Duration>(
+        milliseconds(least_ms + UniformBelow(random_, 2 * kFloodDelayStepMs)), delay_max / 2 * 3);
+  }
   return RefusalToRetry(
-      kv::v1::REASON_QUEUE_FULL,
-      static_cast<uint32_t>(std::min(delay, delay_max) / milliseconds(1)),
+      kv::v1::REASON_QUEUE_FULL, static_cast<uint32_t>(delay / milliseconds(1)),
       fmt::format("the node is overloaded, and keyspace {} has used its share", account->keyspace));
 }
 
@@ -289,6 +305,11 @@ void AdmissionWindow::NextGeneration() {
     for (const std::shared_ptr<Account>& account : each.second) {
       if (account != nullptr) {
         account->inflight -= std::exchange(account->by_generation[generation % kGenerationsMax], 0);
+        const bool floods = account->kind == Kind::kSmall &&
+                            account->refused_lately > 2 * account->admitted_lately &&
+                            account->refused_lately > kFloodRefusedBytesMin;
+        account->flood_generations =
+            floods ? std::min(account->flood_generations + 1, kFloodGenerationsMax) : 0;
         account->admitted_lately /= 2;
         account->refused_lately /= 2;
         std::ranges::for_each(account->asked_lately, [](size_t& cost) { cost /= 2; });

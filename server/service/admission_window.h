@@ -100,6 +100,7 @@ class AdmissionWindow {
     // The cost of recent requests, which is halved with each generation.
     size_t admitted_lately = 0;
     size_t refused_lately = 0;
+    int flood_generations = 0;  // for how many in a row most requests were refused
     std::array<size_t, kHashRanges> asked_lately{};  // by routing hash
     Counter* delayed = nullptr;                      // these two are null until they are needed
     Counter* refused = nullptr;
@@ -121,6 +122,8 @@ class AdmissionWindow {
   Share& ShareOf(const Account& account) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
     return account.kind == Kind::kBulk ? bulk_ : small_;
   }
+  [[nodiscard]] size_t ShareUsedBy(const Account& account) const
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   [[nodiscard]] bool Fits(const Account& account, size_t cost, MonotonicTime now)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   [[nodiscard]] static bool IsBesideHotKey(const Account& account, const Request& request);

@@ -72,6 +72,18 @@ TEST_F(AdmissionWindowTest, TheShareFollowsTheDelay) {
   EXPECT_EQ(flood_.inflight.size(), 100);
 }
 
+TEST_F(AdmissionWindowTest, ALastingFloodWaitsLongerAndYieldsToOthers) {
+  flood_.request.deadline = time_.Now() + std::chrono::seconds(12);
+  Flood(80, kStep);
+  const auto detail = DetailOf(flood_.refusals.back()).value_or(kv::v1::ErrorDetail());
+  EXPECT_NEAR(detail.retry_delay_ms(), 6000, 100) << "three quarters of the time left";
+  EXPECT_EQ(flood_.inflight.size(), 3);
+  Sender light{.request = {.keyspace = "light", .cost = 2048}};
+  Send(&light, 1);
+  Flood(2, kStep);
+  EXPECT_EQ(flood_.inflight.size(), 1);
+}
+
 TEST_F(AdmissionWindowTest, ALightKeyspaceAndLocksPassAFlood) {
   Flood(40, kStep);
   for (Sender each :
