@@ -34,6 +34,7 @@ _REASON = re.compile(r"missing capability: ([a-z-]+)")
 # What programs say in the end that ran several test cases: GoogleTest's, and Python's of those that were skipped.
 _SEVERAL = re.compile(r"^\[  (PASSED|SKIPPED) *\] (\d+) tests?[.,]", re.MULTILINE)
 _PYTHON_SKIPPED = re.compile(r"^OK \(skipped=(\d+)\)", re.MULTILINE)
+_CAUSE = re.compile(r"^(?:(?:FAIL|ERROR|[\w.]+Error): .*|gave .*|.*: Failure\n.*|  File .*, in test_.*)", re.MULTILINE)
 
 
 def skip_reason(case, require_all):
@@ -52,6 +53,11 @@ def cases_in(case):
     if skipped and re.search(rf"^Ran (0|{skipped}) tests? in ", output, re.MULTILINE):
         return 0, skipped
     return found.get("PASSED", 1), skipped
+
+
+def causes_in(case: ElementTree.Element) -> list[str]:
+    """Returns the lines that say what failed. CI shows only the end of a log, which other tests fill."""
+    return [line.strip()[:300] for line in _CAUSE.findall("".join(case.itertext()))[:8]]
 
 
 def classify(case, require_all):
@@ -77,7 +83,7 @@ def main(arguments):
         verdict, reason = classify(case, require_all)
         if verdict == "failed":
             counts["failed"] += 1
-            print(f"{case.get('name')}: {reason}")
+            print(f"{case.get('name')}: {reason}", *causes_in(case), sep="\n  ")
             continue
         passed, left_out = cases_in(case)
         counts["passed"] += passed

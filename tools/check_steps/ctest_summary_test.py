@@ -23,6 +23,11 @@ class ClassifyTest(unittest.TestCase):
     def test_failure_fails(self):
         self.assertEqual(self.verdict("fail", "", "<failure/>"), "failed")
 
+    def test_a_failure_names_its_cause(self):
+        output = 'a ... ok\nFAIL: test_b\n  File "f", line 3, in test_b\n    b()\nAssertionError: 1 != 2\nRan 2 tests\n'
+        self.assertEqual(ctest_summary.causes_in(case("fail", output)),
+                         ["FAIL: test_b", 'File "f", line 3, in test_b', "AssertionError: 1 != 2"])
+
     def test_skip_for_listed_capability_is_skipped(self):
         self.assertEqual(self.verdict("notrun", "missing capability: containers"), "skipped")
 
