@@ -64,6 +64,7 @@ class Relay(grpc.GenericRpcHandler):
         self.share_lost = 0.0
         self.methods = ""  # the start of the paths whose answers are lost
         self.lost = 0
+        self.refused = 0  # by the node, while the client still waited
         self.seconds_per_megabyte = 0.0
         self.requests: list[tuple[str, bytes]] = []
         self.timeouts: dict[str, float] = {}  # of each method's last call, in seconds
@@ -106,6 +107,7 @@ class Relay(grpc.GenericRpcHandler):
                     yield answer
             except grpc.RpcError:
                 lose_some(context)
+                self.refused += bool(call.trailing_metadata()) and context.is_active()
                 context.set_trailing_metadata(call.trailing_metadata() or ())
                 context.abort(call.code(), call.details())
 

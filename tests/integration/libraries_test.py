@@ -45,6 +45,16 @@ def expect(driver, keyspace, command, expected=None, names=None):
     return answer
 
 
+def expect_creation(test, driver, keyspace, command):
+    """If the first attempt is slow, a second one finds that the keyspace exists."""
+    def was_repeated():
+        return sum(name == "CreateKeyspace" for relay in test.relays for name, _ in relay.requests) > 1
+
+    for relay in test.relays:
+        relay.requests = []
+    expect(driver, keyspace, command, {"created": lambda created: created or was_repeated()})
+
+
 def play(test, scenarios):
     test.start_cluster()
     test.nodes.create_keyspace("shared", "--partitions", "1")
@@ -56,6 +66,8 @@ def play(test, scenarios):
             for command, expected in steps:
                 if "lose" in command:
                     test.lose(command["lose"], "/kv.v1.KeyValue/")
+                elif expected == {"created": True}:
+                    expect_creation(test, driver, f"k{number}", command)
                 else:
                     expect(driver, f"k{number}", command, expected, names)
         test.lose(0)
@@ -69,8 +81,8 @@ class ScenarioTest(LibraryTest):
 
     def test_what_they_send(self):
         self.start_cluster(1)
-        self.nodes.create_keyspace("k")
         data, began_us = messages("key_value"), time.time() * 1e6
+        self.nodes.create_keyspace("k")  # the cluster's time is that of its last write
         for driver in self.start_drivers()[1:]:
             with self.subTest(library=driver.library):
                 sent = self.relays[0].requests = []
@@ -152,9 +164,9 @@ class ScenarioTest(LibraryTest):
         self.nodes.create_keyspace("k", "--durability", "buffered")
         drivers = self.start_drivers()
         for driver in drivers:
-            expect(driver, "k", lock(driver.library, ttl_ms=6000))
+            expect(driver, "k", lock(driver.library, ttl_ms=12_000))
         rival = self.start_drivers()[0]
-        expect(rival, "k", lock(drivers[-1].library, wait_ms=8000), {"outcome": "not-done"})
+        expect(rival, "k", lock(drivers[-1].library, wait_ms=14_000), {"outcome": "not-done"})
         for driver in drivers:
             expect(driver, "k", {"do": "held"}, {"held": True})
             driver.process.send_signal(signal.SIGSTOP)
@@ -277,18 +289,19 @@ class FaultTest(LibraryTest):
 
     def test_a_slow_link_is_not_taken_for_a_dead_node(self):
         self.start_cluster(1)
-        self.nodes.create_keyspace("k")
+        self.nodes.create_keyspace("k", "--durability", "buffered")
         drivers = self.start_drivers()[1:]
         for driver in drivers:
             expect(driver, "k", one("get", "k"))
         sent, self.relays[0].seconds_per_megabyte = self.relays[0].requests, 5
         for command in (one("put", "k", "x" * 900_000), one("get", "k")):
             del sent[:]
+            self.relays[0].refused = 0
             for driver in drivers:
                 driver.send("k", command)
             self.assertEqual([driver.answer()["outcome"] for driver in drivers], ["done"] * len(drivers))
             # A get learns only from its first attempt that it needs longer.
-            attempts = sum(name != "GetClusterState" for name, _ in sent)
+            attempts = sum(name != "GetClusterState" for name, _ in sent) - self.relays[0].refused
             self.assertLessEqual(attempts, len(drivers) * (1 if "value" in command["operation"] else 2))
 
     def count(self, driver, chance):

@@ -133,7 +133,7 @@ json JsonOfBatch(const BatchResult& batch, bool atomic) {
 // Keeps the watch and the lock between commands.
 class Driver {
  public:
-  explicit Driver(Client* client) : client_(client) {}
+  Driver(Client* client, milliseconds timeout) : client_(client), timeout_(timeout) {}
 
   json Run(const json& command) {
     static const std::map<std::string, json (Driver::*)(const json&)> commands = {
@@ -161,7 +161,7 @@ class Driver {
     name_ = command.at("keyspace");
     const json options = command.value("options", json::object());
     read_ = {
-        .timeout = TimeIn(options, "timeout_ms").value_or(std::chrono::seconds(5)),
+        .timeout = TimeIn(options, "timeout_ms").value_or(timeout_),
         .read = WordIn<ReadMode>(options, "read", {"linearizable", "bounded", "session", "any"}),
         .staleness_bound = TimeIn(options, "staleness_ms").value_or(milliseconds(0)),
         .quorum = QuorumIn(options, "quorum")};
@@ -417,6 +417,7 @@ class Driver {
   }
 
   Client* const client_;
+  const milliseconds timeout_;
   std::string name_;
   ReadOptions read_;
   Watch watch_;
@@ -432,7 +433,7 @@ int Drive(const json& connection) {
                        .cert_file = connection.value("cert_file", ""),
                        .key_file = connection.value("key_file", ""),
                        .token_file = connection.value("token_file", "")});
-  Driver driver(client.value().get());
+  Driver driver(client.value().get(), milliseconds(connection.value("timeout_ms", 0)));
   for (std::string line; std::getline(std::cin, line);) {
     std::cout << driver.Run(json::parse(line)) << '\n' << std::flush;
   }
