@@ -309,10 +309,6 @@ TEST_F(ClientCoreTest, WaitsAsLongAsAFullQueueAsks) {
   };
   EXPECT_EQ(Put().outcome, Outcome::kDone);
   EXPECT_GE(took_, milliseconds(700));
-  for (int call = 0; call < 10; ++call) {
-    puts = 0;
-    EXPECT_EQ(Put({.timeout = milliseconds(800)}).outcome, Outcome::kDone);
-  }
 }
 
 TEST_F(ClientCoreTest, BeginsNoMoreOperationsThanItsBound) {

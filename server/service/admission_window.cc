@@ -147,21 +147,22 @@ absl::Status AdmissionWindow::Refuse(Account* account, size_t cost, Duration tim
   }
   account->refused->Add();
   account->refused_lately += cost;
-  const size_t delay_ms =
-      std::clamp(kRetryDelayStepMs * account->refused_lately / (account->admitted_lately + 1),
-                 kRetryDelayMsMin, kRetryDelayMsMax);
+  const bool floods = account->flood_generations > 0;
   // Clients that were refused together must not return together.
-  Duration delay =
-      milliseconds((delay_ms / 2) + UniformBelow(random_, delay_ms) + ResendDelayMs(cost));
-  const Duration delay_max = account->kind == Kind::kLock
-                                 ? milliseconds(kRetryDelayMsMin)
-                                 : std::max<Duration>(time_left / 2, milliseconds(1));
-  delay = std::min(delay, delay_max);
-  if (account->flood_generations > 0) {
-    const size_t least_ms = kFloodDelayStepMs * account->flood_generations;
-    delay = std::min<Duration>(
-        milliseconds(least_ms + UniformBelow(random_, 2 * kFloodDelayStepMs)), delay_max / 2 * 3);
-  }
+  const size_t spread_ms =
+      floods
+          ? 2 * kFloodDelayStepMs
+          : std::clamp(kRetryDelayStepMs * account->refused_lately / (account->admitted_lately + 1),
+                       kRetryDelayMsMin, kRetryDelayMsMax);
+  const size_t least_ms = floods ? kFloodDelayStepMs * account->flood_generations
+                                 : (spread_ms / 2) + ResendDelayMs(cost);
+  // The libraries add up to half of the delay, and must still have time for the retry.
+  const Duration delay_max =
+      account->kind == Kind::kLock
+          ? milliseconds(kRetryDelayMsMin)
+          : std::max<Duration>(time_left / 10 * (floods ? 6 : 5), milliseconds(1));
+  const auto delay =
+      std::min<Duration>(milliseconds(least_ms + UniformBelow(random_, spread_ms)), delay_max);
   return RefusalToRetry(
       kv::v1::REASON_QUEUE_FULL, static_cast<uint32_t>(delay / milliseconds(1)),
       fmt::format("the node is overloaded, and keyspace {} has used its share", account->keyspace));
@@ -266,7 +267,7 @@ void AdmissionWindow::Adjust(MonotonicTime now) {
   }
   adjusted_at_ = now;
   for (const std::shared_ptr<Account>& account : with_waiting_) {
-    ShareOf(*account).peak_bytes = std::max(ShareOf(*account).peak_bytes, account->inflight);
+    ShareOf(*account).peak_bytes = std::max(ShareOf(*account).peak_bytes, ShareUsedBy(*account));
   }
   const Pressure::State state = pressure_->Update(now);
   // A thread that never sleeps is no problem as long as requests are answered quickly.

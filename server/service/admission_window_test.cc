@@ -76,7 +76,7 @@ TEST_F(AdmissionWindowTest, ALastingFloodWaitsLongerAndYieldsToOthers) {
   flood_.request.deadline = time_.Now() + std::chrono::seconds(12);
   Flood(80, kStep);
   const auto detail = DetailOf(flood_.refusals.back()).value_or(kv::v1::ErrorDetail());
-  EXPECT_NEAR(detail.retry_delay_ms(), 6000, 100) << "three quarters of the time left";
+  EXPECT_NEAR(detail.retry_delay_ms(), 4800, 100) << "with a client's jitter, it fits the 8 s left";
   EXPECT_EQ(flood_.inflight.size(), 3);
   Sender light{.request = {.keyspace = "light", .cost = 2048}};
   Send(&light, 1);

@@ -313,14 +313,9 @@ void Operation::ActOn(const Decision& decision, const absl::Status& status, Dura
     case Action::kLater:
       tried_.clear();
       [[fallthrough]];
-    case Action::kElsewhereLater: {
-      const Duration pause = parts_->AdvisedPause(advice, ++round_);
-      // Jitter on a long delay would leave no time for the retry.
-      constexpr Duration kLongDelayMin = std::chrono::milliseconds(200);
-      const Duration left = spec_.deadline - parts_->clock->Now();
-      Pause(advice > std::max(kLongDelayMin, left / 5 * 3) ? advice : pause);
+    case Action::kElsewhereLater:
+      Pause(parts_->AdvisedPause(advice, ++round_));
       return;
-    }
     case Action::kRenewRequestId:
       if (++renewals_ > kRenewalsMax) {
         EndRefused(status, false);
