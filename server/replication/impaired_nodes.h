@@ -9,6 +9,13 @@
 
 namespace quorate {
 
+// What a write needs of a replica's disk. The defaults are those of a small delete.
+struct DiskNeed {
+  DiskLevel stops_at = DiskLevel::kExhausted;
+  TouchRoom touches = TouchRoom::kNone;
+  uint64_t bytes = 0;
+};
+
 // What keeps a node from leading or from storing values, by its heartbeats and the cluster state.
 // It is only a hint: safety never depends on it.
 struct Impairment {
@@ -19,10 +26,16 @@ struct Impairment {
   // It has no room for a larger write. It is a power of two, so that it seldom changes.
   uint64_t write_bytes_max = UINT64_MAX;
 
+  [[nodiscard]] bool IsTooFullFor(const DiskNeed& need) const {
+    return disk.level >= need.stops_at || disk.touches > need.touches;
+  }
+  [[nodiscard]] bool HasRoomFor(const DiskNeed& need) const {
+    return !IsTooFullFor(need) && need.bytes <= write_bytes_max;
+  }
   // A leader hands over to a voter with a lower rank, and never to one with a higher.
   [[nodiscard]] auto Rank() const {
-    return std::tuple(dead, disk.level == DiskLevel::kExhausted, disk.level >= DiskLevel::kFull,
-                      leaders_drained, slow);
+    return std::tuple(dead, disk.level == DiskLevel::kExhausted, disk.touches,
+                      disk.level >= DiskLevel::kFull, leaders_drained, slow);
   }
   friend bool operator==(const Impairment&, const Impairment&) = default;
 };

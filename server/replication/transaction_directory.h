@@ -31,6 +31,12 @@ class TransactionDirectory {
     return found != groups_.end() && found->second.contains(index);
   }
 
+  [[nodiscard]] TransactionRecords Of(GroupId group) const {
+    const MutexLock lock(&mutex_);
+    const auto found = groups_.find(group);
+    return found == groups_.end() ? TransactionRecords() : found->second;
+  }
+
   // Also forgets the groups whose replicas were removed.
   [[nodiscard]] std::map<GroupId, TransactionRecords> List(const GroupDirectory& slots) {
     const MutexLock lock(&mutex_);

@@ -25,10 +25,14 @@ enum class DiskLevel : uint8_t {
   return std::clamp(capacity / kDiskUnitsInCapacity, int64_t{256} << 10, int64_t{256} << 20);
 }
 
-struct alignas(2) DiskState {
+// The touches for which a disk has room. Only a full disk lacks it. Heartbeats carry these numbers.
+enum class TouchRoom : uint8_t { kAny = 0, kSmallOnly = 1, kNone = 2 };
+
+struct alignas(4) DiskState {
   DiskLevel level = DiskLevel::kHasRoom;
   // It has had some seconds to free space, so a retry is unlikely to succeed.
   bool lasting = false;
+  TouchRoom touches = TouchRoom::kAny;
 
   friend bool operator==(const DiskState&, const DiskState&) = default;
 };

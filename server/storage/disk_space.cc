@@ -139,6 +139,16 @@ void DeleteStrayFiles(rocksdb::DB* db) {
   db->EnableFileDeletions(/*force=*/false).PermitUncheckedError();
 }
 
+// Touches that have stopped need one more unit to go on, or leaders would move back and forth.
+TouchRoom TouchRoomOf(int64_t room, int64_t unit, TouchRoom before) {
+  const auto fits = [&](DiskSpace::Use use, TouchRoom needed) {
+    return room >= unit * (kUseUnits[static_cast<size_t>(use)] + (before > needed ? 1 : 0));
+  };
+  return fits(DiskSpace::Use::kValue, TouchRoom::kAny)              ? TouchRoom::kAny
+         : fits(DiskSpace::Use::kSmallTouch, TouchRoom::kSmallOnly) ? TouchRoom::kSmallOnly
+                                                                    : TouchRoom::kNone;
+}
+
 int64_t CostOf(DiskSpace::Use use, size_t bytes) {
   return static_cast<int64_t>(bytes) *
          (use == DiskSpace::Use::kRewrite ? kCopiesInData : kCopiesOfValue);
@@ -297,8 +307,11 @@ void DiskSpace::SetLevel(int64_t room, int64_t unit) {
     reached = std::max(reached, static_cast<size_t>(DiskLevel::kFull));
   }
   const auto level = static_cast<DiskLevel>(reached);
-  level_rose_at_ = level > before ? now : level_rose_at_;
-  state_ = {.level = level, .lasting = reached > 0 && now - level_rose_at_ >= kLastingAfter};
+  const TouchRoom touches = TouchRoomOf(room, unit, state().touches);
+  level_rose_at_ = level > before || touches > state().touches ? now : level_rose_at_;
+  state_ = {.level = level,
+            .lasting = reached > 0 && now - level_rose_at_ >= kLastingAfter,
+            .touches = touches};
   if (level != before) {
     constexpr std::array kNames = {"has room", "low", "full", "exhausted"};
     LogWarning("disk_space/level", {{"disk", kNames[reached]},
@@ -403,6 +416,21 @@ DiskSpace::Fit DiskSpace::Take(Use use, size_t bytes) {
     Refresh();
   }
   return fits ? Fit::kYes : Fit::kLater;
+}
+
+bool DiskSpace::Throttle(size_t bytes, uint64_t bytes_per_second) {
+  constexpr Duration kSecond = std::chrono::seconds(1);
+  const Duration cost = std::min(
+      kSecond, kSecond * static_cast<int64_t>(bytes) / static_cast<int64_t>(bytes_per_second + 1));
+  const MonotonicTime now = runtime_.clock->Now();
+  const MutexLock lock(&mutex_);
+  // This is a token bucket of one second. It has no debt, so large writes cannot starve small ones.
+  const MonotonicTime until = std::max(throttled_until_, now - kSecond) + cost;
+  if (until > now) {
+    return true;
+  }
+  throttled_until_ = until;
+  return false;
 }
 
 std::shared_ptr<void> DiskSpace::Reserve(Use use, size_t bytes) {

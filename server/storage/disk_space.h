@@ -64,6 +64,8 @@ class DiskSpace {
   void Refresh();
   // Counts a write of this size, if it fits. kLater: others are still under way.
   [[nodiscard]] Fit Take(Use use, size_t bytes);
+  // Returns whether a write must wait, so that all that ask here stay within the rate.
+  [[nodiscard]] bool Throttle(size_t bytes, uint64_t bytes_per_second);
   // Keeps room for a write that reaches the disk slowly, for as long as the result lives.
   [[nodiscard]] std::shared_ptr<void> Reserve(Use use, size_t bytes);
   // Keeps room for `now` in place of `*counted`, which it updates.
@@ -83,8 +85,8 @@ class DiskSpace {
   [[nodiscard]] DiskState state() const { return state_.load(std::memory_order_relaxed); }
   // Returns how much all Raft logs together should keep of the entries that are applied.
   [[nodiscard]] uint64_t KeptLogBytesMax() const;
-  // Returns whether a rewrite has taken room that was kept for later entries. Those must then take
-  // theirs again, as rewrites.
+  // Returns whether a rewrite has taken room that was kept for later entries. Those with values
+  // must then take theirs again, as rewrites.
   [[nodiscard]] bool IsOvercommitted() const { return overcommitted_; }
   // Returns whether a second copy of the data would not fit.
   [[nodiscard]] bool IsOverHalfFull() const;
@@ -150,6 +152,7 @@ class DiskSpace {
   std::map<ReplicaId, std::pair<uint64_t, MonotonicTime>> too_large_ ABSL_GUARDED_BY(mutex_);
   // The first and the latest of each replica's refusals in a row.
   std::map<ReplicaId, std::pair<MonotonicTime, MonotonicTime>> refusals_ ABSL_GUARDED_BY(mutex_);
+  MonotonicTime throttled_until_ ABSL_GUARDED_BY(mutex_){};
   // Only Measure uses these.
   MonotonicTime level_rose_at_{};
   MonotonicTime next_ballast_at_{};

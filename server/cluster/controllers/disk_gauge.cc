@@ -92,12 +92,14 @@ void DiskGauge::Publish(NodeId self) const {
 void DiskGauge::OnHeartbeat(const internal::v1::Envelope& envelope) const {
   const internal::v1::DiskReport& reported = envelope.heartbeat().disk();
   const uint32_t level = std::min(reported.level(), static_cast<uint32_t>(DiskLevel::kExhausted));
-  parts_.liveness->SetDisk(
-      NodeId(envelope.from_node()),
-      {.total_bytes = reported.total_bytes(),
-       .free_bytes = reported.free_bytes(),
-       .failed = reported.failed(),
-       .state = {.level = static_cast<DiskLevel>(level), .lasting = reported.lasting()}});
+  const uint32_t touches = std::min(reported.touches(), static_cast<uint32_t>(TouchRoom::kNone));
+  parts_.liveness->SetDisk(NodeId(envelope.from_node()),
+                           {.total_bytes = reported.total_bytes(),
+                            .free_bytes = reported.free_bytes(),
+                            .failed = reported.failed(),
+                            .state = {.level = static_cast<DiskLevel>(level),
+                                      .lasting = reported.lasting(),
+                                      .touches = static_cast<TouchRoom>(touches)}});
 }
 
 }  // namespace quorate

@@ -31,6 +31,7 @@ void ClusterStateGossip::SendHeartbeats(const ClusterView* view,
   heartbeat->mutable_disk()->set_failed(disk.failed);
   heartbeat->mutable_disk()->set_level(static_cast<uint32_t>(disk.state.level));
   heartbeat->mutable_disk()->set_lasting(disk.state.lasting);
+  heartbeat->mutable_disk()->set_touches(static_cast<uint32_t>(disk.state.touches));
   if (parts_.load != nullptr) {
     *heartbeat->mutable_load() = *parts_.load;
   }

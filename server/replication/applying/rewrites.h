@@ -17,6 +17,9 @@
 
 namespace quorate {
 
+// A larger rewrite counts as a new value.
+inline constexpr size_t kSmallRewriteBytes = 1024;
+
 [[nodiscard]] inline bool MayRenewLock(const internal::v1::Command& command) {
   return command.touch().condition().test_case() != kv::v1::Condition::TEST_NOT_SET;
 }

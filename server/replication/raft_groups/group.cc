@@ -147,7 +147,7 @@ void Group::Tick(MonotonicTime now) {
       }
     }
     leadership_.YieldIfDamaged(spec_, &node_, now);
-    leadership_.YieldIfImpaired(spec_, &node_, now, [&] { LogTime(now); });
+    leadership_.YieldIfImpaired(spec_, awaits_space_, &node_, now, [&] { LogTime(now); });
   }
   if (ticks_ % kTicksBetweenLogChecks == 0) {
     Maintain(now);
@@ -166,7 +166,7 @@ bool Group::MustStayAwake() const {
       pause_.HoldsWrites() || HasStrayed(spec_, node_.configuration())) {
     return true;
   }
-  return HasBetterLeader(spec_, node_.configuration(), *impaired_);
+  return awaits_space_ || HasBetterLeader(spec_, node_.configuration(), *impaired_);
 }
 
 void Group::Maintain(MonotonicTime now) {
@@ -207,7 +207,7 @@ std::optional<Refusal> Group::WhyNotWritten(const WriteRequest& write) const {
     // A backup begins with a probe, and should learn why that would never be committed.
     const bool is_probe = write.command().has_pause() &&
                           write.command().pause().kind() == internal::v1::PauseCommand::KIND_PROBE;
-    return !refusal && is_probe ? WhyNoMajorityBelow(DiskLevel::kExhausted, 0) : refusal;
+    return !refusal && is_probe ? WhyNoMajorityFor({}) : refusal;
   }
   if (lock_waiters_.HoldsBack(write)) {
     return Refusal{.reason = kv::v1::REASON_CONFLICT, .message = "other requests wait for a key"};
@@ -359,8 +359,9 @@ void Group::OnApplied(AppliedNotice notice, MonotonicTime now) {
   }
   times_.Applied(notice.last_stamp);
   if (!notice.index.IsZero()) {  // zero: the notice comes from FinishLate
+    // Between its attempts, the entry may wait for the readers instead.
+    awaits_space_ = notice.awaits_space || (awaits_space_ && notice.index == applied_);
     applied_ = notice.index;
-    awaits_space_ = notice.awaits_space;
     before_chunks_ = notice.before_chunks;
     expiry_.OnApplied({.index = notice.index, .due_at = notice.due_at, .due_left = notice.due_left},
                       now);

@@ -123,7 +123,7 @@ class Group : public std::enable_shared_from_this<Group> {
   [[nodiscard]] bool IsExhausted(NodeId node) const;
   [[nodiscard]] bool TakeSpace(const raft::Message& message) const;
   [[nodiscard]] std::optional<Refusal> TakeSpace(const WriteRequest& write) const;
-  [[nodiscard]] std::optional<Refusal> WhyNoMajorityBelow(DiskLevel level, size_t bytes) const;
+  [[nodiscard]] std::optional<Refusal> WhyNoMajorityFor(const DiskNeed& need) const;
   void SetFault(std::string fault, bool damaged, MonotonicTime now);
   void OnRoleChanged();
 

@@ -25,7 +25,6 @@ constexpr uint64_t kLaggingLogFactor = 4;
 
 // Rewrites must leave room for deletes, and large ones also for the touches that renew locks.
 Use UseOf(const WriteRequest& write) {
-  constexpr size_t kSmallRewriteBytes = 1024;
   const internal::v1::Command& command = write.command();
   if (write.rewritten_bytes > kSmallRewriteBytes) {
     return Use::kValue;
@@ -35,6 +34,32 @@ Use UseOf(const WriteRequest& write) {
   }
   return command.has_load() || command.has_copy() || command.merges().loaded() != 0 ? Use::kCopy
                                                                                     : Use::kValue;
+}
+
+// Coordinators refuse new values. What still reaches an owner repairs it, or ends an atomic read.
+DiskNeed NeedOf(const WriteRequest& write, Use use, const ReplicaSpec& spec) {
+  DiskNeed need{.bytes = write.bytes() + write.rewritten_bytes.value_or(0)};
+  if (use == Use::kCopy) {
+    need.stops_at = DiskLevel::kLow;
+  } else if (use == Use::kSmallTouch) {
+    need.touches = TouchRoom::kSmallOnly;
+  } else if (use == Use::kValue && MayRenewLock(write.command())) {
+    need.touches = TouchRoom::kAny;
+  } else if (use == Use::kValue && (!spec.owner || IsPermanent(spec.self))) {
+    need.stops_at = DiskLevel::kFull;
+  }
+  return need;
+}
+
+// Returns the bytes per second at which full replicas can report a lack of room in time.
+uint64_t LargeTouchRate(const ImpairedNodes& nodes, const ReplicaSpec& spec, const DiskNeed& need) {
+  uint64_t bytes = uint64_t{32} << 20;
+  for (const auto& [replica, node] : spec.members) {
+    if (const Impairment each = ImpairmentOf(nodes, node); each.HasRoomFor(need)) {
+      bytes = std::min(bytes, each.write_bytes_max);
+    }
+  }
+  return bytes / 4;
 }
 
 // The first chunk needs room for the whole command. The others reach only the log, until the last
@@ -85,7 +110,7 @@ void Group::AgeChangesIfSpaceIsShort(MonotonicTime now) {
       pause_.HoldsWrites() || context_->feature_level < kExpiryFrom ||
       now < times_.last_at() + idle_max || cleanup_entries_ == kCleanupEntriesMax ||
       std::ranges::none_of(spec_.members, is_short) || IsExhausted(self_node_) ||
-      WhyNoMajorityBelow(DiskLevel::kExhausted, 0)) {
+      WhyNoMajorityFor({})) {
     return;
   }
   cleanup_entries_ += ProposeExpire(0, now).ok() && spec_.changes_ms == 0 ? 1 : 0;
@@ -126,6 +151,9 @@ void Group::CountRecentValues(WriteRequest& write, MonotonicTime now) {
 
 // To drop a message is always safe. The leader sends the entries again.
 bool Group::TakeSpace(const raft::Message& message) const {
+  if (awaits_space_ && std::holds_alternative<raft::TimeoutNowRequest>(message.body)) {
+    return false;  // as the leader, it could not even serve reads
+  }
   const auto* const append = std::get_if<raft::AppendRequest>(&message.body);
   if (append == nullptr || context_->space == nullptr || spec_.group.IsZero()) {
     return true;
@@ -135,20 +163,20 @@ bool Group::TakeSpace(const raft::Message& message) const {
          (!awaits_space_ && context_->space->Take(Use::kFollower, bytes) == DiskSpace::Fit::kYes);
 }
 
-std::optional<Refusal> Group::WhyNoMajorityBelow(DiskLevel level, size_t bytes) const {
+std::optional<Refusal> Group::WhyNoMajorityFor(const DiskNeed& need) const {
   const std::vector<ReplicaId>& voters = node_.configuration().voters;
   size_t with_room = 0;
   size_t freeing = 0;
   NodeId without_room;
   for (const ReplicaId voter : voters) {
     const Impairment impairment = ImpairmentOf(*impaired_, NodeOf(voter));
-    const bool has_room = impairment.disk.level < level && bytes <= impairment.write_bytes_max;
+    const bool has_room = impairment.HasRoomFor(need);
     with_room += has_room && !impairment.dead ? 1 : 0;
-    freeing += impairment.disk.level >= level && !impairment.disk.lasting ? 1 : 0;
+    freeing += impairment.IsTooFullFor(need) && !impairment.disk.lasting ? 1 : 0;
     without_room = has_room ? without_room : NodeOf(voter);
   }
   // A copy must not be what fills even one disk.
-  const size_t needed = level == DiskLevel::kLow ? voters.size() : (voters.size() / 2) + 1;
+  const size_t needed = need.stops_at == DiskLevel::kLow ? voters.size() : (voters.size() / 2) + 1;
   if (without_room.IsZero() || with_room >= needed) {
     return std::nullopt;
   }
@@ -164,19 +192,13 @@ std::optional<Refusal> Group::TakeSpace(const WriteRequest& write) const {
     return std::nullopt;
   }
   const Use use = UseOf(write);
-  const size_t bytes = write.bytes() + write.rewritten_bytes.value_or(0);
-  // Coordinators refuse new values. What still reaches an owner repairs it, or ends an atomic read.
-  const bool is_new_value =
-      use == Use::kValue && !MayRenewLock(command) && (!spec_.owner || IsPermanent(spec_.self));
-  const DiskLevel stops_at = use == Use::kCopy ? DiskLevel::kLow
-                             : is_new_value    ? DiskLevel::kFull
-                                               : DiskLevel::kExhausted;
-  if (auto refusal = impaired_->empty() ? std::nullopt : WhyNoMajorityBelow(stops_at, bytes)) {
+  const DiskNeed need = NeedOf(write, use, spec_);
+  if (auto refusal = impaired_->empty() ? std::nullopt : WhyNoMajorityFor(need)) {
     return refusal;
   }
   // Either the others are full too and will soon report it, or one of them is about to take over.
   const DiskState own = context_->space->state();
-  if (awaits_space_ || (own.level >= stops_at && !own.lasting)) {
+  if (awaits_space_ || (own.level >= need.stops_at && !own.lasting)) {
     return NoSpaceOn(self_node_, /*is_lasting=*/false);
   }
   if (!spec_.owner && !recent_values_.IsComplete() && !KeysRewrittenBy(command).empty()) {
@@ -184,7 +206,14 @@ std::optional<Refusal> Group::TakeSpace(const WriteRequest& write) const {
                    .message = "the new leader is still applying earlier writes",
                    .retry_delay_ms = kWritesUnderWayDelayMs};
   }
-  const DiskSpace::Fit fit = context_->space->Take(use, bytes);
+  if (need.touches == TouchRoom::kAny && WhyNoMajorityFor({.stops_at = DiskLevel::kFull}) &&
+      context_->space->Throttle(need.bytes, LargeTouchRate(*impaired_, spec_, need))) {
+    return Refusal{.reason = kv::v1::REASON_QUEUE_FULL,
+                   .message = "touches of large values are slowed down, because disks are full",
+                   .retry_delay_ms = kFreeingSpaceDelayMs,
+                   .field = kDiskQuota};
+  }
+  const DiskSpace::Fit fit = context_->space->Take(use, need.bytes);
   if (fit == DiskSpace::Fit::kYes) {
     return std::nullopt;
   }

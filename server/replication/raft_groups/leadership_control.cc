@@ -154,20 +154,24 @@ bool LeadershipControl::TransferToBestVoter(const ReplicaSpec& spec, raft::RaftN
   return !next.IsZero() && node->TransferLeadership(next, now).ok();
 }
 
-void LeadershipControl::YieldIfImpaired(const ReplicaSpec& spec, raft::RaftNode* node,
-                                        MonotonicTime now, absl::FunctionRef<void()> before) {
+void LeadershipControl::YieldIfImpaired(const ReplicaSpec& spec, bool awaits_space,
+                                        raft::RaftNode* node, MonotonicTime now,
+                                        absl::FunctionRef<void()> before) {
   const Duration pause = kTimeoutsBetweenYields * context_->options.election_timeout_min;
   if (!Leads(*node)) {
     // Whoever hands over to an impaired node may be about to stop, and must not get the lead back.
     next_yield_ = std::max(next_yield_, now + (pause / 2));
     return;
   }
+  // On a disk that is not full, it only waits for the next measurement.
+  const bool is_stuck = awaits_space && context_->space->state().level >= DiskLevel::kFull;
   if (now < next_yield_ || impaired_->empty() ||
-      !HasBetterLeader(spec, node->configuration(), *impaired_)) {
+      !(is_stuck || HasBetterLeader(spec, node->configuration(), *impaired_))) {
     return;
   }
   if (const ReplicaId best = LeastImpaired(spec, *node);
-      RankOf(best, spec, *impaired_) < RankOf(spec.self, spec, *impaired_)) {
+      is_stuck ? !best.IsZero()
+               : RankOf(best, spec, *impaired_) < RankOf(spec.self, spec, *impaired_)) {
     next_yield_ = now + pause;
     before();
     node->TransferLeadership(best, now).IgnoreError();

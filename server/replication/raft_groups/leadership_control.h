@@ -56,9 +56,10 @@ class LeadershipControl {
   // and send it for a rebuild. Each finding causes one attempt, so that replicas with different
   // damage do not pass leadership around forever.
   void YieldIfDamaged(const ReplicaSpec& spec, raft::RaftNode* node, MonotonicTime now);
-  // Hands over to a voter on a less impaired node. `before` is as below.
-  void YieldIfImpaired(const ReplicaSpec& spec, raft::RaftNode* node, MonotonicTime now,
-                       absl::FunctionRef<void()> before);
+  // Hands over to a voter on a less impaired node, or on any live one if this replica has no room
+  // to apply its log. `before` is as below.
+  void YieldIfImpaired(const ReplicaSpec& spec, bool awaits_space, raft::RaftNode* node,
+                       MonotonicTime now, absl::FunctionRef<void()> before);
   // Transfers to the preferred leader when that is due, which spreads leaders as the planner
   // intends. It calls `before` while this replica still accepts proposals.
   void ReturnToPreferred(const ReplicaSpec& spec, raft::RaftNode* node, MonotonicTime now,

@@ -8,7 +8,6 @@
 namespace quorate {
 namespace {
 
-constexpr size_t kSmallBytes = 1024;
 constexpr Duration kKeptFor = std::chrono::seconds(1);
 
 size_t HashOf(std::string_view key) { return std::hash<std::string_view>()(key); }
@@ -28,7 +27,7 @@ void RecentValues::Add(const internal::v1::BatchCommand& batch, raft::LogIndex i
 }
 
 void RecentValues::Add(std::string_view key, std::string_view value, raft::LogIndex index) {
-  if (value.size() > kSmallBytes) {
+  if (value.size() > kSmallRewriteBytes) {
     values_[{HashOf(key), value.size(), index.value()}] = false;
   }
 }
@@ -60,8 +59,7 @@ void RecentValues::Lead(raft::Term term, const GroupLog& log, raft::LogIndex app
 void RecentValues::Update(raft::LogIndex applied, MonotonicTime now) {
   if (inherited_until_ && applied >= *inherited_until_) {
     inherited_until_.reset();
-    auto prepared = context_->transactions.List(context_->directory);
-    for (const auto& [index, record] : prepared[group_]) {
+    for (const auto& [index, record] : context_->transactions.Of(group_)) {
       Add(record->batch(), raft::LogIndex(index));
     }
   }
@@ -70,9 +68,11 @@ void RecentValues::Update(raft::LogIndex applied, MonotonicTime now) {
   }
   forgot_at_ = now;
   absl::erase_if(values_, [](const auto& each) { return each.second; });
+  const TransactionRecords prepared =
+      values_.empty() ? TransactionRecords() : context_->transactions.Of(group_);
   for (auto& [value, stored] : values_) {
     const uint64_t index = std::get<2>(value);
-    stored = index <= applied.value() && !context_->transactions.Has(group_, index);
+    stored = index <= applied.value() && !prepared.contains(index);
   }
 }
 

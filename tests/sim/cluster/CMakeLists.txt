@@ -37,7 +37,7 @@ quorate_test(sim_repartition_test
 
 quorate_test(sim_pressure_test
   LABELS sim-fast
-  SOURCES filling_disk_test.cc overload_test.cc ${QUORATE_SIM_MAIN}
+  SOURCES filling_disk_test.cc overload_test.cc rewrites_test.cc ${QUORATE_SIM_MAIN}
   DEPENDS quorate_kvctl quorate_sim_run)
 
 quorate_test(sim_sampling_test
