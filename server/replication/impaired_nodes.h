@@ -34,7 +34,8 @@ struct Impairment {
   }
   // A leader hands over to a voter with a lower rank, and never to one with a higher.
   [[nodiscard]] auto Rank() const {
-    return std::tuple(dead, disk.level == DiskLevel::kExhausted, disk.touches,
+    return std::tuple(dead, disk.level == DiskLevel::kExhausted,
+                      disk.touches == TouchRoom::kNone && disk.lasting,
                       disk.level >= DiskLevel::kFull, leaders_drained, slow);
   }
   friend bool operator==(const Impairment&, const Impairment&) = default;

@@ -139,14 +139,14 @@ void DeleteStrayFiles(rocksdb::DB* db) {
   db->EnableFileDeletions(/*force=*/false).PermitUncheckedError();
 }
 
-// Touches that have stopped need one more unit to go on, or leaders would move back and forth.
-TouchRoom TouchRoomOf(int64_t room, int64_t unit, TouchRoom before) {
-  const auto fits = [&](DiskSpace::Use use, TouchRoom needed) {
-    return room >= unit * (kUseUnits[static_cast<size_t>(use)] + (before > needed ? 1 : 0));
+// Unlike a level, it recovers at once: a lock must outlast the dip that a compaction causes.
+TouchRoom TouchRoomOf(int64_t room, int64_t unit) {
+  const auto fits = [&](DiskSpace::Use use) {
+    return room >= unit * kUseUnits[static_cast<size_t>(use)];
   };
-  return fits(DiskSpace::Use::kValue, TouchRoom::kAny)              ? TouchRoom::kAny
-         : fits(DiskSpace::Use::kSmallTouch, TouchRoom::kSmallOnly) ? TouchRoom::kSmallOnly
-                                                                    : TouchRoom::kNone;
+  return fits(DiskSpace::Use::kValue)        ? TouchRoom::kAny
+         : fits(DiskSpace::Use::kSmallTouch) ? TouchRoom::kSmallOnly
+                                             : TouchRoom::kNone;
 }
 
 int64_t CostOf(DiskSpace::Use use, size_t bytes) {
@@ -307,7 +307,7 @@ void DiskSpace::SetLevel(int64_t room, int64_t unit) {
     reached = std::max(reached, static_cast<size_t>(DiskLevel::kFull));
   }
   const auto level = static_cast<DiskLevel>(reached);
-  const TouchRoom touches = TouchRoomOf(room, unit, state().touches);
+  const TouchRoom touches = TouchRoomOf(room, unit);
   level_rose_at_ = level > before || touches > state().touches ? now : level_rose_at_;
   state_ = {.level = level,
             .lasting = reached > 0 && now - level_rose_at_ >= kLastingAfter,

@@ -23,14 +23,20 @@ constexpr uint64_t kKeptLogBytesMin = uint64_t{16} << 10;
 // For a follower that lags, one log may hold this many times what all logs keep otherwise.
 constexpr uint64_t kLaggingLogFactor = 4;
 
-// Rewrites must leave room for deletes, and large ones also for the touches that renew locks.
+// A larger conditional touch counts as a put, because a few of them would use up a small reserve.
+constexpr size_t kRenewedBytesMax = size_t{64} << 10;
+
+// Rewrites must leave room for deletes, and most of them also for the renewal of small locks.
 Use UseOf(const WriteRequest& write) {
   const internal::v1::Command& command = write.command();
-  if (write.rewritten_bytes > kSmallRewriteBytes) {
+  const bool touches =
+      command.has_touch() ||
+      std::ranges::any_of(command.batch().steps(), &internal::v1::BatchStep::has_touch);
+  if (write.rewritten_bytes > kSmallRewriteBytes || (touches && !MayRenewLock(command))) {
     return Use::kValue;
   }
   if (!StoresValue(command)) {
-    return command.has_touch() || write.rewritten_bytes > 0 ? Use::kSmallTouch : Use::kDeletion;
+    return touches || write.rewritten_bytes > 0 ? Use::kSmallTouch : Use::kDeletion;
   }
   return command.has_load() || command.has_copy() || command.merges().loaded() != 0 ? Use::kCopy
                                                                                     : Use::kValue;
@@ -39,11 +45,13 @@ Use UseOf(const WriteRequest& write) {
 // Coordinators refuse new values. What still reaches an owner repairs it, or ends an atomic read.
 DiskNeed NeedOf(const WriteRequest& write, Use use, const ReplicaSpec& spec) {
   DiskNeed need{.bytes = write.bytes() + write.rewritten_bytes.value_or(0)};
+  const size_t touched_max = MayRenewLock(write.command()) ? kRenewedBytesMax : kSmallRewriteBytes;
   if (use == Use::kCopy) {
     need.stops_at = DiskLevel::kLow;
   } else if (use == Use::kSmallTouch) {
     need.touches = TouchRoom::kSmallOnly;
-  } else if (use == Use::kValue && MayRenewLock(write.command())) {
+  } else if (use == Use::kValue && !StoresValue(write.command()) &&
+             write.rewritten_bytes <= touched_max) {
     need.touches = TouchRoom::kAny;
   } else if (use == Use::kValue && (!spec.owner || IsPermanent(spec.self))) {
     need.stops_at = DiskLevel::kFull;
@@ -206,7 +214,8 @@ std::optional<Refusal> Group::TakeSpace(const WriteRequest& write) const {
                    .message = "the new leader is still applying earlier writes",
                    .retry_delay_ms = kWritesUnderWayDelayMs};
   }
-  if (need.touches == TouchRoom::kAny && WhyNoMajorityFor({.stops_at = DiskLevel::kFull}) &&
+  if (need.touches == TouchRoom::kAny && write.rewritten_bytes > kSmallRewriteBytes &&
+      WhyNoMajorityFor({.stops_at = DiskLevel::kFull}) &&
       context_->space->Throttle(need.bytes, LargeTouchRate(*impaired_, spec_, need))) {
     return Refusal{.reason = kv::v1::REASON_QUEUE_FULL,
                    .message = "touches of large values are slowed down, because disks are full",

@@ -81,19 +81,23 @@ class RewriteTest : public FillingDiskTest {
   client::BatchResult TouchAll() {
     client::BatchOperations touches;
     for (int key = 0; key < kKeys; ++key) {
-      touches.Touch(KeyOf(key), kTtl);
+      touches.Touch(KeyOf(key), client::kNeverExpires);
     }
     return Await<client::BatchResult>([&](auto done) {
       client_.core().Batch(kExpiring, touches, {.timeout = 5 * kSecond}, done);
     });
   }
-  client::WriteResult TouchSmallValue() {
-    return Await<client::WriteResult>([&](auto done) {
-      client_.core().Touch("config", KeyOf(0), {.timeout = kSecond, .ttl = kTtl}, done);
-    });
+  client::WriteResult Touch(const std::string& key, bool if_present) {
+    client::WriteOptions options{.timeout = kSecond, .ttl = kTtl};
+    options.condition.if_present = if_present;
+    return Await<client::WriteResult>(
+        [&](auto done) { client_.core().Touch("config", key, options, done); });
+  }
+  client::WriteResult Renew(const std::string& key = KeyOf(0)) {
+    return Touch(key, /*if_present=*/true);
   }
   void ExpectSmallWritesToGoOn() {
-    EXPECT_TRUE(TouchSmallValue().ok());
+    EXPECT_TRUE(Renew().ok());
     for (int key = 0; key < 16; ++key) {
       EXPECT_TRUE(Await<client::WriteResult>([&](auto done) {
                     client_.core().Delete(kExpiring, KeyOf(key), {.timeout = 5 * kSecond}, done);
@@ -130,20 +134,30 @@ TEST_P(RewriteTest, ConditionalTouchesGoOnButDoNotExhaustFollowers) {
                          [this](const auto& touch) { done_ += touch.ok() ? 1 : 0; });
   }
   scheduler_.RunFor(kSecond);
-  options.timeout = kSecond;
-  EXPECT_TRUE(Await<client::WriteResult>([&](auto done) {
-                client_.core().Touch("config", "lock", options, done);
-              }).ok());
+  EXPECT_TRUE(Renew("lock").ok());
   scheduler_.RunFor(30 * kSecond);
   EXPECT_GT(done_, 8);
   ExpectSmallWritesToGoOn();
+}
+
+TEST_P(RewriteTest, OtherTouchesStopBeforeTheRenewalOfSmallLocks) {
+  ASSERT_TRUE(Write("config", "huge", std::string(3 * kValueBytes, 'v')).ok());
+  LeaveFree(3 << 20);
+  scheduler_.RunFor(8 * kSecond);
+  LeaveFree(3800 << 10);
+  EXPECT_EQ(Renew("huge").outcome, client::Outcome::kNotDone);
+  EXPECT_TRUE(Touch(KeyOf(0), /*if_present=*/false).ok());
+  LeaveFree(1500 << 10);  // as during a compaction
+  LeaveFree(2100 << 10);
+  EXPECT_EQ(Touch(KeyOf(0), /*if_present=*/false).outcome, client::Outcome::kNotDone);
+  EXPECT_TRUE(Renew().ok());
 }
 
 TEST_P(RewriteTest, SmallTouchesLeaveFollowersRoomForDeletes) {
   LeaveFree(1700 << 10, /*first_machine=*/2);
   scheduler_.RunFor(8 * kSecond);
   LeaveFree(1700 << 10, /*first_machine=*/2);  // they have freed some
-  EXPECT_EQ(ReasonOf(TouchSmallValue().status), kv::v1::REASON_QUOTA_EXCEEDED);
+  EXPECT_EQ(ReasonOf(Renew().status), kv::v1::REASON_QUOTA_EXCEEDED);
   EXPECT_TRUE(Remove(KeyOf(0)).ok());
 }
 
@@ -152,7 +166,7 @@ TEST_P(RewriteTest, ALeaderWithoutRoomForTouchesHandsOver) {
     LeaveFree(3 << 20);
     Disk(machine).LeaveFree(1500 << 10);
     scheduler_.RunFor(8 * kSecond);
-    EXPECT_TRUE(TouchSmallValue().ok()) << machine;
+    EXPECT_TRUE(Renew().ok()) << machine;
   }
 }
 
