@@ -290,6 +290,22 @@ TEST_P(RewriteOnFollowerTest, ItLeavesLeadershipToFullerNodes) {
   }
 }
 
+TEST_P(RewriteOnFollowerTest, ItTakesNoTransferOfLeadership) {
+  int asked = 0;
+  for (const client::ReplicaStatus& replica : ReplicasOn(1, kExpiring)) {
+    if (replica.role == client::ReplicaRole::kLeader) {
+      const auto transfer = Await<client::TransferLeaderResult>([&](auto done) {
+        client_.core().TransferLeader(
+            SimCluster::AddressOf(1),
+            {.keyspace = kExpiring, .partition = replica.partition, .to_node = IdOn(3)}, {}, done);
+      });
+      EXPECT_THAT(transfer.status.ToString(), ::testing::HasSubstr("did not take over"));
+      ++asked;
+    }
+  }
+  EXPECT_GT(asked, 0);
+}
+
 TEST_P(RewriteOnFollowerTest, APurgeDoesNotWaitForRoom) {
   kv::v1::DropKeyspaceRequest drop;
   drop.set_name(kExpiring);
