@@ -17,7 +17,8 @@
 namespace quorate {
 namespace {
 
-// The units of room below which each DiskLevel from kLow on begins. It ends two units higher.
+// The units of room below which each DiskLevel from kLow on begins. It ends two units higher,
+// but kExhausted also ends after kLastingAfter above its limit: only deletes can free more space.
 constexpr std::array<int64_t, 3> kLevelUnits = {kDiskUnitsForCopies, 16, 4};
 constexpr int64_t kRecoveryUnits = 2;
 // The units that each Use must leave. A follower takes whatever an equally full leader has taken.
@@ -37,6 +38,8 @@ constexpr int64_t kCopiesInData = 2;
 constexpr int64_t kWriteOverheadBytes = 256;
 constexpr int64_t kMeasureEveryBytesMax = int64_t{64} << 20;
 constexpr Duration kLastingAfter = std::chrono::seconds(4);
+// Less room for touches restarts that wait, but only so often, since the room may hover at a limit.
+constexpr Duration kLastingRestartInterval = std::chrono::seconds(20);
 constexpr Duration kRewriteRetriedWithin = std::chrono::seconds(2);
 constexpr Duration kBallastInterval = std::chrono::minutes(1);
 // RocksDB fails a store whose files exceed its limit, and only postpones a compaction that comes
@@ -295,20 +298,29 @@ bool DiskSpace::HasRoomForBlobs() const {
 
 void DiskSpace::SetLevel(int64_t room, int64_t unit) {
   const DiskLevel before = state().level;
+  const MonotonicTime now = runtime_.clock->Now();
+  if (room < unit * kLevelUnits[2]) {
+    exhausted_until_ = now + kLastingAfter;
+  }
+  const DiskLevel held = now < exhausted_until_ ? before : std::min(before, DiskLevel::kFull);
   size_t reached = 0;
   while (reached < kLevelUnits.size() &&
          room < unit * (kLevelUnits[reached] +
-                        (reached < static_cast<size_t>(before) ? kRecoveryUnits : 0))) {
+                        (reached < static_cast<size_t>(held) ? kRecoveryUnits : 0))) {
     ++reached;
   }
-  const MonotonicTime now = runtime_.clock->Now();
   // While a replica waits for room, its node must free some, and hand over its leaders.
   if (now < rewrite_waits_until_.load()) {
     reached = std::max(reached, static_cast<size_t>(DiskLevel::kFull));
   }
   const auto level = static_cast<DiskLevel>(reached);
   const TouchRoom touches = TouchRoomOf(room, unit);
-  level_rose_at_ = level > before || touches > state().touches ? now : level_rose_at_;
+  if (level > before) {
+    level_rose_at_ = now;
+  } else if (touches > state().touches && now >= next_restart_at_) {
+    level_rose_at_ = now;
+    next_restart_at_ = now + kLastingRestartInterval;
+  }
   state_ = {.level = level,
             .lasting = reached > 0 && now - level_rose_at_ >= kLastingAfter,
             .touches = touches};

@@ -155,6 +155,8 @@ class DiskSpace {
   MonotonicTime throttled_until_ ABSL_GUARDED_BY(mutex_){};
   // Only Measure uses these.
   MonotonicTime level_rose_at_{};
+  MonotonicTime next_restart_at_{};
+  MonotonicTime exhausted_until_{};
   MonotonicTime next_ballast_at_{};
 };
 

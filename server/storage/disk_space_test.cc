@@ -131,6 +131,24 @@ TEST_F(DiskSpaceTest, TheDiskIsFullWhileARewriteLacksRoom) {
   EXPECT_EQ(space_.state().level, DiskLevel::kHasRoom);
 }
 
+TEST_F(DiskSpaceTest, ExhaustionEndsAfterSomeSecondsWithRoomForDeletes) {
+  SetFreeUnits(3);
+  SetFreeUnits(5);
+  EXPECT_EQ(space_.state().level, DiskLevel::kExhausted);
+  time_.RunFor(std::chrono::seconds(5));
+  SetFreeUnits(5);
+  EXPECT_EQ(space_.state().level, DiskLevel::kFull);
+}
+
+TEST_F(DiskSpaceTest, AShortageLastsWhileTheRoomForTouchesHovers) {
+  for (int second = 0; second < 6; ++second) {
+    SetFreeUnits(11);
+    time_.RunFor(std::chrono::seconds(1));
+    SetFreeUnits(9);
+  }
+  EXPECT_TRUE(space_.state().lasting);
+}
+
 TEST_F(DiskSpaceTest, ValuesDoNotCountAsKeptChanges) {
   ApplyBatch batch;
   const std::string value(kUnit, 'v');

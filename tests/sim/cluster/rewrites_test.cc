@@ -161,6 +161,16 @@ TEST_P(RewriteTest, SmallTouchesLeaveFollowersRoomForDeletes) {
   EXPECT_TRUE(Remove(KeyOf(0)).ok());
 }
 
+TEST_P(RewriteTest, DeletesGoOnAfterFollowersWereBrieflyExhausted) {
+  LeaveFree(3 << 20, /*first_machine=*/2);
+  scheduler_.RunFor(30 * kSecond);  // they free what they can
+  LeaveFree(800 << 10, /*first_machine=*/2);
+  for (int second = 0; second < 8; ++second) {
+    LeaveFree(1400 << 10, /*first_machine=*/2);
+  }
+  EXPECT_TRUE(Remove(KeyOf(0)).ok());
+}
+
 TEST_P(RewriteTest, ALeaderWithoutRoomForTouchesHandsOver) {
   for (uint32_t machine = 1; machine <= 3; ++machine) {
     LeaveFree(3 << 20);
