@@ -23,6 +23,10 @@
 #include "server/cluster/state/access.h"
 #include "server/cluster/state/cluster_state.h"
 #include "server/cluster/state/cluster_view.h"
+#include "server/front/grpc/grpc_server.h"
+#include "server/front/http/http_data_server.h"
+#include "server/front/http/http_ready_check.h"
+#include "server/front/http/http_server.h"
 #include "server/node.h"
 #include "server/options/connection_limits.h"
 #include "server/options/kvd_options.h"
@@ -35,10 +39,6 @@
 #include "server/runtime/production_runtime.h"
 #include "server/runtime/tls/node_tls.h"
 #include "server/service/admission.h"
-#include "server/service/front/grpc_server.h"
-#include "server/service/front/http_data_server.h"
-#include "server/service/front/http_ready_check.h"
-#include "server/service/front/http_server.h"
 
 namespace quorate {
 namespace {

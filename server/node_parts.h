@@ -5,6 +5,8 @@
 #include <atomic>
 #include <memory>
 
+#include "server/admin/admin_service.h"
+#include "server/admin/task_monitor.h"
 #include "server/cluster/membership.h"
 #include "server/cluster/meta_client.h"
 #include "server/cluster/peers/address_book.h"
@@ -17,6 +19,7 @@
 #include "server/exchange/read_index_exchange.h"
 #include "server/exchange/replica_reader.h"
 #include "server/exchange/request_sampler.h"
+#include "server/jobs/copy/keyspace_copies.h"
 #include "server/maintenance/consistency_checker.h"
 #include "server/maintenance/owner_stream.h"
 #include "server/maintenance/policy_changer.h"
@@ -25,24 +28,21 @@
 #include "server/quorum/owner_exchange.h"
 #include "server/quorum/placed_owners.h"
 #include "server/runtime/call_deadline.h"
-#include "server/service/admin/admin_service.h"
-#include "server/service/admin/task_monitor.h"
 #include "server/service/admission.h"
 #include "server/service/admitted_service.h"
-#include "server/service/copy/keyspace_copies.h"
 #include "server/service/forwarding/forwarding_service.h"
 #include "server/service/forwarding/request_exchange.h"
 #include "server/service/guard/guarded_services.h"
 #include "server/service/key_value_service.h"
 #include "server/service/measured_service.h"
 #include "server/service/service_context.h"
-#include "server/service/transactions/transactions.h"
 #include "server/service/watch_service.h"
 #include "server/storage/data_store.h"
 #include "server/storage/log_store.h"
 #include "server/storage/log_writer.h"
 #include "server/storage/node_records.h"
 #include "server/storage/space_reclaimer.h"
+#include "server/transactions/transactions.h"
 #include "server/watch/watches.h"
 
 namespace quorate {

@@ -9,11 +9,11 @@
 #include "common/event_loop.h"
 #include "common/mutex.h"
 #include "fmt/format.h"
+#include "server/front/grpc/grpc_server.h"
 #include "server/node.h"
 #include "server/runtime/free_port.h"
 #include "server/runtime/log.h"
 #include "server/runtime/production_runtime.h"
-#include "server/service/front/grpc_server.h"
 #include "testing/faulty_key_value_service.h"
 
 namespace quorate::testing {

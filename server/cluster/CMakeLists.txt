@@ -4,7 +4,7 @@ quorate_library(quorate_cluster
           readiness.cc startup/rollback_probe.cc gossip/cluster_state_gossip.cc controllers/placement_controller.cc meta_recovery.cc peers/peer_routes.cc peers/peer_states.cc
           controllers/disk_gauge.cc controllers/known_sizes.cc gossip/authorized_writes.cc controllers/quota_controller.cc controllers/stored_bytes_counter.cc startup/stored_state_check.cc
           controllers/load_gauge.cc controllers/plan_keyspace.cc
-  DEPENDS quorate_cluster_state quorate_proto_peer quorate_errors
+  DEPENDS quorate_planning quorate_proto_peer quorate_errors
           quorate_runtime quorate_storage quorate_placement absl::flat_hash_map absl::status
           absl::statusor fmt::fmt)
 

@@ -21,8 +21,8 @@
 #include "kv/v1/admin.pb.h"
 #include "kv/v1/key_value.pb.h"
 #include "kv/v1/rpc_status.pb.h"
+#include "server/front/http/http_request.h"
 #include "server/options/kvd_options.h"
-#include "server/service/front/http_request.h"
 #include "tools/kvctl/cli/cli.h"
 #include "tools/kvctl/cli/exit_code.h"
 

@@ -24,7 +24,7 @@ ALLOWED = {
     ("server/runtime/grpc_completion_loop.cc", "circle"): _METHODS,
     ("server/runtime/grpc_unknown_methods.h", "circle"): _METHODS,
     ("common/lent_thread.cc", "circle"): _LOOPS,
-    ("server/service/front/http_data_server_test.cc", "banned-call"):
+    ("server/front/http/http_data_server_test.cc", "banned-call"):
         "a request must lie whole at the port before the server starts, which no HTTP client does",
 }
 

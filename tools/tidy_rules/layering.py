@@ -7,12 +7,13 @@ from tidy_rules import cpp_source
 # Folders of server/, lowest first; what a folder that is not named holds belongs to the one around it. Files
 # directly in server/ form the layer on top.
 LAYERS = ("runtime", "options", "storage", "placement", "replication", "replication/applying",
-          "replication/snapshots", "replication/raft_groups", "replication/testing", "cluster/state", "cluster",
-          "exchange", "quorum", "maintenance", "watch", "service", "service/forwarding", "service/transactions",
-          "service/backup", "service/copy", "service/guard", "service/admin", "service/front")
+          "replication/snapshots", "replication/raft_groups", "replication/testing", "cluster/state",
+          "cluster/planning", "cluster", "exchange", "quorum", "maintenance", "watch", "service", "service/forwarding",
+          "service/guard", "transactions", "jobs", "jobs/backup", "jobs/copy", "admin", "front", "front/grpc",
+          "front/http")
 
 # gRPC's types stay in adapters: files with `grpc` in their name in these folders, and nowhere else.
-GRPC_FOLDERS = ("common/", "proto/", "server/service/front/", "server/runtime/",
+GRPC_FOLDERS = ("common/", "proto/", "server/front/grpc/", "server/runtime/",
                 "client/src/", "tests/", "tools/kvbench/")
 _GRPC_HEADER = re.compile(r"^(grpcpp|grpc|grpc\+\+)/|\.grpc\.pb\.h$")
 

@@ -7,7 +7,7 @@
 
 #include "internal/v1/peer.pb.h"
 #include "raft/types.h"
-#include "server/cluster/state/node_conditions.h"
+#include "server/cluster/planning/node_conditions.h"
 #include "server/runtime/runtime.h"
 
 namespace quorate {

@@ -8,11 +8,11 @@
 #include <vector>
 
 #include "proto/error_detail.h"
+#include "server/cluster/planning/disk_capacities.h"
+#include "server/cluster/planning/replacements.h"
 #include "server/cluster/state/cluster_state.h"
 #include "server/cluster/state/cluster_state_hidden.h"
-#include "server/cluster/state/disk_capacities.h"
 #include "server/cluster/state/keyspace_policy.h"
-#include "server/cluster/state/replacements.h"
 #include "server/placement/planner.h"
 #include "server/replication/feature_level.h"
 #include "server/runtime/log.h"

@@ -10,7 +10,7 @@
 
 #include "common/mutex.h"
 #include "raft/types.h"
-#include "server/cluster/state/node_conditions.h"
+#include "server/cluster/planning/node_conditions.h"
 #include "server/runtime/runtime.h"
 
 namespace quorate {

@@ -3,7 +3,7 @@
 #include <fmt/format.h>
 
 #include "proto/error_detail.h"
-#include "server/service/front/grpc_server.h"
+#include "server/front/grpc/grpc_server.h"
 #include "tests/sim/cluster/sim_watch_line.h"
 
 namespace quorate::sim {

@@ -13,7 +13,7 @@
 
 #include "client/src/watch/watch_call.h"
 #include "fmt/format.h"
-#include "server/service/transactions/finished_attempts.h"
+#include "server/transactions/finished_attempts.h"
 #include "tests/sim/cluster/meta_call.h"
 #include "tests/sim/cluster/transacting_nodes.h"
 

@@ -1,0 +1,257 @@
+// NodeAdminService: changes of a keyspace's policy, and of the cluster's settings.
+#include <memory>
+#include <set>
+#include <string>
+#include <utility>
+
+#include "fmt/format.h"
+#include "proto/error_detail.h"
+#include "server/admin/admin_change.h"
+#include "server/admin/admin_service.h"
+#include "server/cluster/state/cluster_state.h"
+#include "server/cluster/state/cluster_state_copy.h"
+#include "server/cluster/state/keyspace_policy.h"
+#include "server/cluster/state/state_lookup.h"
+#include "server/jobs/copy/copy_plan.h"
+#include "server/replication/feature_level.h"
+#include "server/service/known_fields.h"
+#include "server/service/routing.h"
+#include "server/service/validate.h"
+
+namespace quorate {
+namespace {
+
+using internal::v1::ClusterCommand;
+using internal::v1::ClusterState;
+
+// Returns nullopt if the keyspace already has the requested policy, or is changing to it.
+absl::StatusOr<std::optional<ClusterCommand>> PlanAlteration(
+    const ClusterState& state, const kv::v1::Keyspace& keyspace,
+    const kv::v1::AlterKeyspaceRequest& asked) {
+  const kv::v1::KeyspacePolicy& present =
+      keyspace.has_change() ? keyspace.change().to() : keyspace.policy();
+  kv::v1::KeyspacePolicy whole = asked.policy();
+  KeepMissingSettings(present, &whole);
+  const auto policy = CompleteRequestedPolicy(whole);
+  if (!policy.ok()) {
+    return policy.status();
+  }
+  // This precedes the epoch check: a retry of a finished change has an old epoch, and succeeds.
+  if (SamePolicy(present, *policy)) {
+    return std::nullopt;
+  }
+  if (asked.policy_epoch() != 0 && asked.policy_epoch() != keyspace.policy_epoch()) {
+    return MakeError(kv::v1::REASON_STALE_EPOCH, kv::v1::OUTCOME_NOT_DONE,
+                     fmt::format("policy_epoch: the policy of {} was changed meanwhile (epoch {}, "
+                                 "not {}): read it again",
+                                 keyspace.name(), keyspace.policy_epoch(), asked.policy_epoch()));
+  }
+  ClusterCommand command;
+  command.mutable_alter_keyspace()->set_keyspace_id(keyspace.keyspace_id());
+  *command.mutable_alter_keyspace()->mutable_policy() = *policy;
+  command.mutable_alter_keyspace()->set_policy_epoch(keyspace.policy_epoch());
+  command.mutable_alter_keyspace()->set_waits_for_ttl(FeatureLevelIn(state) >= kPolicyEpochsFrom);
+  return IfItChanges(state, command);
+}
+
+// Sets `before` to the number of replicas, if that changes.
+absl::StatusOr<std::optional<ClusterCommand>> PlanResize(
+    const ClusterView& view, const kv::v1::ResizeKeyspaceRequest& request, uint32_t* before) {
+  const auto keyspace = RequireKeyspace(view, request.name());
+  if (!keyspace.ok()) {
+    return keyspace.status();
+  }
+  if (const uint32_t now = (*keyspace)->policy().replicas(); now != request.replicas()) {
+    *before = now;
+  }
+  ClusterCommand command;
+  command.mutable_resize_keyspace()->set_keyspace_id((*keyspace)->keyspace_id());
+  command.mutable_resize_keyspace()->set_replicas(request.replicas());
+  command.mutable_resize_keyspace()->set_policy_epoch((*keyspace)->policy_epoch());
+  return IfItChanges(view.state(), command);
+}
+
+// Returns the policy to copy to, or nullopt if the keyspace has it or is being copied to it.
+absl::StatusOr<std::optional<kv::v1::KeyspacePolicy>> PolicyToCopyTo(
+    const kv::v1::Keyspace& keyspace, const kv::v1::RepartitionKeyspaceRequest& asked) {
+  const bool copies = keyspace.copy().target_id() != 0;
+  const auto to = PolicyAfterCopy(copies ? keyspace.copy().from() : keyspace.policy(), asked);
+  if (!to.ok()) {
+    return to.status();
+  }
+  if (SamePolicy(*to, copies ? keyspace.copy().to() : keyspace.policy())) {
+    return std::nullopt;
+  }
+  if (!IsQuorum(keyspace) && to->replication() == kv::v1::REPLICATION_QUORUM &&
+      !asked.accept_loss_of_raft() && !asked.dry_run()) {
+    return InvalidField("accept_loss_of_raft",
+                        "is needed: with quorum replication, conditions, counters, transactions, "
+                        "locks, sessions and watches end");
+  }
+  return *to;
+}
+
+absl::StatusOr<std::optional<ClusterCommand>> PlanCancellation(const kv::v1::Keyspace& keyspace) {
+  if (keyspace.copy().cut_over()) {
+    return InvalidField("cancel",
+                        fmt::format("comes too late: {} has its new partitions", keyspace.name()));
+  }
+  return keyspace.copy().target_id() == 0
+             ? std::nullopt
+             : std::optional(CopyStepOf(internal::v1::CopyStep::KIND_CANCEL, keyspace));
+}
+
+// Sets `bytes` to the size of one replica of the keyspace.
+absl::StatusOr<std::optional<ClusterCommand>> PlanRepartition(
+    const NodeAdminService::Parts& parts, const ClusterView& view,
+    const kv::v1::RepartitionKeyspaceRequest& request, uint64_t* bytes) {
+  const absl::Status known = CheckAllKnown(request);
+  const auto keyspace = known.ok() ? RequireKeyspace(view, request.name()) : known;
+  if (!keyspace.ok() || request.cancel()) {
+    return keyspace.ok() ? PlanCancellation(**keyspace) : keyspace.status();
+  }
+  const auto to = PolicyToCopyTo(**keyspace, request);
+  const auto report = parts.membership->LatestReport();
+  if (!to.ok() || report == nullptr) {
+    return to.ok() ? MakeError(kv::v1::REASON_NO_LEADER, kv::v1::OUTCOME_NOT_DONE,
+                               "the meta group's leader is new, and knows no sizes yet")
+                   : to.status();
+  }
+  *bytes = DiskBytesOf(**keyspace, NodeConditions(view.state(), report->observed));
+  const std::optional<kv::v1::KeyspacePolicy>& policy = *to;
+  if (!policy) {
+    return std::nullopt;
+  }
+  return PlanCopy(view, *parts.liveness, report->observed, parts.context->clock->Now(), **keyspace,
+                  *policy);
+}
+
+absl::StatusOr<kv::v1::RepartitionKeyspaceResponse> RepartitionAnswer(
+    absl::StatusOr<kv::v1::Keyspace> keyspace, bool changed, uint64_t bytes) {
+  if (!keyspace.ok()) {
+    return keyspace.status();
+  }
+  kv::v1::RepartitionKeyspaceResponse response;
+  response.set_changed(changed);
+  if (keyspace->copy().target_id() != 0) {
+    response.set_bytes_to_copy(bytes);
+    response.set_disk_bytes_needed(bytes * keyspace->copy().to().replicas());
+  }
+  *response.mutable_keyspace() = *std::move(keyspace);
+  return response;
+}
+
+absl::StatusOr<kv::v1::Keyspace> KeyspaceAfter(const absl::StatusOr<ClusterState>& state,
+                                               const std::string& name) {
+  if (!state.ok()) {
+    return state.status();
+  }
+  if (const kv::v1::Keyspace* const keyspace = FindKeyspace(*state, name); keyspace != nullptr) {
+    return *keyspace;
+  }
+  return MakeError(kv::v1::REASON_KEYSPACE_NOT_FOUND, kv::v1::OUTCOME_UNKNOWN,
+                   fmt::format("{} was dropped meanwhile", name));
+}
+
+}  // namespace
+
+void NodeAdminService::Handle(const CallContext& call, const kv::v1::AlterKeyspaceRequest& request,
+                              Reply<kv::v1::AlterKeyspaceResponse> reply) {
+  const auto change = NewChange(call, request.dry_run());
+  kv::v1::AlterKeyspaceRequest asked = request;
+  if (asked.policy().replicas() == 0) {
+    asked.mutable_policy()->set_replicas(parts_.default_replicas);
+  }
+  change->plan = [asked](const ClusterView& view) -> absl::StatusOr<std::optional<ClusterCommand>> {
+    const auto keyspace = RequireKeyspace(view, asked.name());
+    if (!keyspace.ok()) {
+      return keyspace.status();
+    }
+    return PlanAlteration(view.state(), **keyspace, asked);
+  };
+  change->done = [this, name = request.name(), reply = std::move(reply)](
+                     absl::StatusOr<ClusterState> state, bool changed) mutable {
+    const auto keyspace = KeyspaceAfter(state, name);
+    if (!keyspace.ok()) {
+      reply(keyspace.status());
+      return;
+    }
+    kv::v1::AlterKeyspaceResponse response;
+    *response.mutable_keyspace() = *keyspace;
+    response.set_changed(changed);
+    if (!keyspace->has_change()) {
+      reply(std::move(response));
+      return;
+    }
+    parts_.policies->ListWaiting(
+        keyspace->keyspace_id(), [response = std::move(response),
+                                  reply = std::move(reply)](const std::set<NodeId>& nodes) mutable {
+          for (const NodeId node : nodes) {
+            response.mutable_keyspace()->mutable_change()->add_waits_for(node.value());
+          }
+          reply(std::move(response));
+        });
+  };
+  changes_.Run(change);
+}
+
+void NodeAdminService::Handle(const CallContext& call, const kv::v1::ResizeKeyspaceRequest& request,
+                              Reply<kv::v1::ResizeKeyspaceResponse> reply) {
+  const auto change = NewChange(call, request.dry_run());
+  auto before = std::make_shared<uint32_t>(request.replicas());
+  change->plan = [request, before](const ClusterView& view) {
+    return PlanResize(view, request, before.get());
+  };
+  change->done = [name = request.name(), before, reply = std::move(reply)](
+                     const absl::StatusOr<ClusterState>& state, bool /*changed*/) mutable {
+    auto keyspace = KeyspaceAfter(state, name);
+    if (!keyspace.ok()) {
+      reply(keyspace.status());
+      return;
+    }
+    kv::v1::ResizeKeyspaceResponse response;
+    *response.mutable_keyspace() = *std::move(keyspace);
+    response.set_replicas_before(*before);
+    reply(std::move(response));
+  };
+  changes_.Run(change);
+}
+
+void NodeAdminService::Handle(const CallContext& call,
+                              const kv::v1::RepartitionKeyspaceRequest& request,
+                              Reply<kv::v1::RepartitionKeyspaceResponse> reply) {
+  const auto change = NewChange(call, request.dry_run());
+  auto bytes = std::make_shared<uint64_t>(0);
+  change->plan = [this, request, bytes](const ClusterView& view) {
+    return PlanRepartition(parts_, view, request, bytes.get());
+  };
+  change->done = [name = request.name(), bytes, reply = std::move(reply)](
+                     const absl::StatusOr<ClusterState>& state, bool changed) mutable {
+    reply(RepartitionAnswer(KeyspaceAfter(state, name), changed, *bytes));
+  };
+  changes_.Run(change);
+}
+
+void NodeAdminService::Handle(const CallContext& call, const kv::v1::ChangeSettingsRequest& request,
+                              Reply<kv::v1::ChangeSettingsResponse> reply) {
+  const auto change = NewChange(call, request.dry_run());
+  ClusterCommand command;
+  *command.mutable_change_settings() = request.settings();
+  // A setting that only a later version knows would be stored without taking effect.
+  command.mutable_change_settings()->DiscardUnknownFields();
+  change->plan = [command](const ClusterView& view) { return IfItChanges(view.state(), command); };
+  change->done = [reply = std::move(reply)](const absl::StatusOr<ClusterState>& state,
+                                            bool changed) mutable {
+    if (!state.ok()) {
+      reply(state.status());
+      return;
+    }
+    kv::v1::ChangeSettingsResponse response;
+    *response.mutable_settings() = state->settings();
+    response.set_changed(changed);
+    reply(std::move(response));
+  };
+  changes_.Run(change);
+}
+
+}  // namespace quorate

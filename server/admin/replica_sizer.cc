@@ -1,0 +1,54 @@
+#include "server/admin/replica_sizer.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "proto/error_detail.h"
+#include "server/storage/data_store.h"
+
+namespace quorate {
+
+void ReplicaSizer::Add(MonotonicTime deadline, kv::v1::ListReplicasResponse response,
+                       Reply<kv::v1::ListReplicasResponse> reply) {
+  if (++answers_ > kAnswersMax) {
+    --answers_;
+    reply(MakeError(kv::v1::REASON_QUEUE_FULL, kv::v1::OUTCOME_NOT_DONE,
+                    "too many requests for replica sizes are running; try again"));
+    return;
+  }
+  auto answer = std::make_unique<Answer>(
+      Answer{.deadline = deadline, .response = std::move(response), .reply = std::move(reply)});
+  background_->Post([this, answer = std::move(answer)]() mutable { Step(std::move(answer)); });
+}
+
+void ReplicaSizer::Step(std::unique_ptr<Answer> answer) {
+  const int replicas = answer->response.replicas_size();
+  if (answer->next == replicas) {
+    --answers_;
+    answer->reply(std::move(answer->response));
+    return;
+  }
+  if (clock_->Now() >= answer->deadline) {
+    --answers_;
+    answer->reply(MakeError(kv::v1::REASON_DEADLINE, kv::v1::OUTCOME_NOT_DONE,
+                            "the deadline passed before all replicas were sized"));
+    return;
+  }
+  kv::v1::ReplicaStatus& replica = *answer->response.mutable_replicas(answer->next++);
+  const uint64_t bytes =
+      std::clamp(kAllBytes / static_cast<uint64_t>(replicas), kEachBytesMin, kEachBytesMax);
+  const bool expires_by_clock = replica.role() == kv::v1::REPLICA_ROLE_OWNER;
+  const auto sample =
+      data_->Sample(ReplicaId(replica.incarnation()),
+                    {.bytes_max = bytes,
+                     .deleted_max = bytes / 64,
+                     .now_us = expires_by_clock ? static_cast<uint64_t>(clock_->WallNow()) : 0});
+  if (sample.ok()) {
+    replica.mutable_size()->set_keys(sample->keys);
+    replica.mutable_size()->set_bytes(sample->bytes);
+    replica.mutable_size()->set_exact(sample->exact);
+  }
+  background_->Post([this, answer = std::move(answer)]() mutable { Step(std::move(answer)); });
+}
+
+}  // namespace quorate

@@ -1,0 +1,70 @@
+#include "server/cluster/planning/node_conditions.h"
+
+#include <algorithm>
+
+namespace quorate {
+namespace {
+
+const NodeObservation& Unseen() {
+  static const NodeObservation unseen;
+  return unseen;
+}
+
+}  // namespace
+
+NodeConditions::NodeConditions(const internal::v1::ClusterState& state,
+                               const NodeObservations& observed) {
+  for (const internal::v1::NodeRecord& record : state.nodes()) {
+    const NodeId node(record.node().node_id());
+    const auto seen = observed.find(node);
+    const NodeObservation& observation = seen == observed.end() ? Unseen() : seen->second;
+    nodes_[node] = {
+        .seen = &observation,
+        .drained = record.node().drained() || record.node().removed() || observation.replaced,
+        .removed = record.node().removed()};
+  }
+}
+
+std::optional<uint64_t> NodeConditions::BytesOf(const kv::v1::ReplicaRef& replica) const {
+  const ReplicaBytes* const sizes = ObservationOf(replica).sizes.get();
+  if (sizes == nullptr) {
+    return std::nullopt;
+  }
+  const auto found = sizes->find(replica.incarnation());
+  return found == sizes->end() ? std::nullopt : std::optional(found->second);
+}
+
+uint64_t NodeConditions::BytesOf(const kv::v1::PartitionPlacement& placement) const {
+  uint64_t bytes = 0;
+  for (const auto* replicas : {&placement.replicas(), &placement.coming()}) {
+    for (const kv::v1::ReplicaRef& replica : *replicas) {
+      const auto& arrived = ObservationOf(replica).arrived;
+      const auto lately = arrived.find(replica.incarnation());
+      bytes = std::max(
+          {bytes, BytesOf(replica).value_or(0), lately == arrived.end() ? 0 : lately->second});
+    }
+  }
+  return bytes;
+}
+
+std::set<NodeId> NodeConditions::FreeFor(
+    const google::protobuf::RepeatedPtrField<kv::v1::ReplicaRef>& replicas) const {
+  std::set<NodeId> free;
+  for (const auto& [node, condition] : nodes_) {
+    if (condition.seen->IsAvailable() && !condition.drained) {
+      free.insert(node);
+    }
+  }
+  for (const kv::v1::ReplicaRef& replica : replicas) {
+    free.erase(NodeId(replica.node_id()));
+  }
+  return free;
+}
+
+const NodeConditions::Condition& NodeConditions::Of(NodeId node) const {
+  static const Condition unknown{.seen = &Unseen()};
+  const auto found = nodes_.find(node);
+  return found == nodes_.end() ? unknown : found->second;
+}
+
+}  // namespace quorate

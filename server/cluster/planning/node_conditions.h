@@ -1,0 +1,118 @@
+#ifndef SERVER_CLUSTER_PLANNING_NODE_CONDITIONS_H_
+#define SERVER_CLUSTER_PLANNING_NODE_CONDITIONS_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <optional>
+#include <set>
+
+#include "absl/container/flat_hash_map.h"
+#include "internal/v1/cluster_state.pb.h"
+#include "raft/types.h"
+#include "server/cluster/state/reported_disk.h"
+
+namespace quorate {
+
+// The approximate disk usage of replicas, by incarnation.
+using ReplicaBytes = absl::flat_hash_map<uint64_t, uint64_t>;
+
+// The meta leader's knowledge of a node. Acting on a wrong observation is slow but never unsafe.
+struct NodeObservation {
+  bool alive = false;
+  // The node has been silent for so long that nothing should wait for it.
+  bool gone = false;
+  // The incarnations of its damaged replicas. Those also in `silent` no longer take part in their
+  // groups; the others only have an unreadable value.
+  std::set<uint64_t> damaged{};
+  std::set<uint64_t> silent{};
+  // Those that are not damaged, but need a snapshot for which its disk has no room.
+  std::set<uint64_t> without_room{};
+  // The node recently reported on all its replicas, so those not in `damaged` are healthy.
+  bool reported = false;
+  ReportedDisk disk{};
+  // A few seconds old, or null if the node has not reported them.
+  std::shared_ptr<const ReplicaBytes> sizes{};
+  // The sizes of replicas that arrived so recently that `disk` and `sizes` may not include them.
+  std::map<uint64_t /*incarnation*/, uint64_t> arrived{};
+  // NodeTimers sets these three.
+  bool changed_lately = false;  // it came or went, so balancing waits
+  bool replaced = false;        // it has been unavailable for so long that its replicas must leave
+  bool sheds = false;           // its disk is too full, and nothing has left it lately
+
+  // Returns whether its replicas can work. A node with a failed store only sends heartbeats.
+  [[nodiscard]] bool IsAvailable() const { return alive && !disk.failed; }
+  // Returns whether its disk has stopped copies, and perhaps more.
+  [[nodiscard]] bool IsShortOfSpace() const {
+    return IsAvailable() && disk.state.level != DiskLevel::kHasRoom && disk.state.lasting;
+  }
+  // Nothing should be placed on a lost node, or wait for it.
+  [[nodiscard]] bool IsLost() const { return gone || disk.failed; }
+
+  friend bool operator==(const NodeObservation&, const NodeObservation&) = default;
+};
+// A node that is absent from the map is neither alive nor gone.
+using NodeObservations = std::map<NodeId, NodeObservation>;
+
+// Combines each node's observation with its drained and removed flags, for one planning pass. The
+// observations must outlive this object. Thread-safe.
+class NodeConditions {
+ public:
+  NodeConditions(const internal::v1::ClusterState& state, const NodeObservations& observed);
+
+  [[nodiscard]] const NodeObservation& ObservationOf(NodeId node) const { return *Of(node).seen; }
+  [[nodiscard]] const NodeObservation& ObservationOf(const kv::v1::ReplicaRef& replica) const {
+    return ObservationOf(NodeId(replica.node_id()));
+  }
+  // Removed and replaced nodes count as drained too.
+  [[nodiscard]] bool IsDrained(const kv::v1::ReplicaRef& replica) const {
+    return IsDrained(NodeId(replica.node_id()));
+  }
+  [[nodiscard]] bool IsDrained(NodeId node) const { return Of(node).drained; }
+  [[nodiscard]] bool IsRemoved(const kv::v1::ReplicaRef& replica) const {
+    return Of(NodeId(replica.node_id())).removed;
+  }
+
+  // Returns nullopt if the replica's node has not reported its size.
+  [[nodiscard]] std::optional<uint64_t> BytesOf(const kv::v1::ReplicaRef& replica) const;
+
+  // Returns the size of the partition's largest known replica.
+  [[nodiscard]] uint64_t BytesOf(const kv::v1::PartitionPlacement& placement) const;
+
+  // Returns the available, undrained nodes that hold none of `replicas`. Ignores disk space.
+  [[nodiscard]] std::set<NodeId> FreeFor(
+      const google::protobuf::RepeatedPtrField<kv::v1::ReplicaRef>& replicas) const;
+
+  [[nodiscard]] bool IsDamaged(const kv::v1::ReplicaRef& replica) const {
+    return ObservationOf(replica).damaged.contains(replica.incarnation());
+  }
+  // Returns whether the replica is available and not known to be damaged.
+  [[nodiscard]] bool IsFit(const kv::v1::ReplicaRef& replica) const {
+    return ObservationOf(replica).IsAvailable() && !IsDamaged(replica);
+  }
+  // Like IsFit, but also requires a recent report from the node that confirms it.
+  [[nodiscard]] bool IsSound(const kv::v1::ReplicaRef& replica) const {
+    return IsFit(replica) && ObservationOf(replica).reported;
+  }
+  // Returns whether the replica takes part in its group, even if some value is damaged.
+  [[nodiscard]] bool Votes(const kv::v1::ReplicaRef& replica) const {
+    return ObservationOf(replica).IsAvailable() &&
+           !ObservationOf(replica).silent.contains(replica.incarnation());
+  }
+
+ private:
+  struct Condition {
+    const NodeObservation* seen = nullptr;  // never null
+    bool drained = false;
+    bool removed = false;
+  };
+
+  [[nodiscard]] const Condition& Of(NodeId node) const;
+
+  absl::flat_hash_map<NodeId, Condition> nodes_;
+};
+
+}  // namespace quorate
+
+#endif  // SERVER_CLUSTER_PLANNING_NODE_CONDITIONS_H_

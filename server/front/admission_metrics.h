@@ -1,0 +1,18 @@
+#ifndef SERVER_FRONT_ADMISSION_METRICS_H_
+#define SERVER_FRONT_ADMISSION_METRICS_H_
+
+#include <memory>
+#include <vector>
+
+#include "server/runtime/metrics.h"
+#include "server/service/admission.h"
+
+namespace quorate {
+
+// Exports admission metrics until the handles are destroyed. `admission` must outlive them.
+[[nodiscard]] std::vector<std::shared_ptr<void>> AddAdmissionMetrics(MetricsRegistry& registry,
+                                                                     const Admission* admission);
+
+}  // namespace quorate
+
+#endif  // SERVER_FRONT_ADMISSION_METRICS_H_

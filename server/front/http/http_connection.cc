@@ -1,0 +1,214 @@
+#include "server/front/http/http_connection.h"
+
+#include <fmt/format.h>
+#include <netdb.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
+#include <poll.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <utility>
+
+#include "server/front/credentials.h"
+#include "server/front/http/http_head.h"
+#include "server/runtime/tls/node_tls.h"
+
+namespace quorate {
+namespace {
+
+// The read size. Smaller writes are buffered, so that head and body leave as one packet.
+constexpr size_t kBufferBytes = size_t{16} << 10;
+static_assert(kBufferBytes >= TlsSocket::kRecordBytesMax);
+
+std::string PeerOfDescriptor(int descriptor) {
+  sockaddr_storage storage{};
+  auto* const address = reinterpret_cast<sockaddr*>(&storage);
+  socklen_t size = sizeof(storage);
+  char host[NI_MAXHOST];
+  char port[NI_MAXSERV];
+  if (getpeername(descriptor, address, &size) != 0 ||
+      getnameinfo(address, size, host, sizeof(host), port, sizeof(port),
+                  NI_NUMERICHOST | NI_NUMERICSERV) != 0) {
+    return "http";
+  }
+  return fmt::format("http:{}:{}", static_cast<const char*>(host), static_cast<const char*>(port));
+}
+
+}  // namespace
+
+HttpConnection::HttpConnection(int descriptor, const Clock* clock,
+                               std::function<HttpTimeouts()> timeouts, HttpPort port)
+    : descriptor_(descriptor),
+      clock_(clock),
+      timeouts_(std::move(timeouts)),
+      peer_(PeerOfDescriptor(descriptor)),
+      port_(port),
+      knows_kind_(ModeOf(port.tls) == TlsMode::kOff) {
+  // The timeout inherited from the listener would drop a paused reader long before HttpTimeouts.
+  const int none = 0;
+  setsockopt(descriptor_, IPPROTO_TCP, TCP_USER_TIMEOUT, &none, sizeof(none));
+}
+
+HttpConnection::~HttpConnection() {
+  if (broken_) {  // or the kernel would keep the megabytes that the client did not take
+    const linger reset{.l_onoff = 1, .l_linger = 0};
+    setsockopt(descriptor_, SOL_SOCKET, SO_LINGER, &reset, sizeof(reset));
+  }
+  close(descriptor_);
+}
+
+ssize_t HttpConnection::ReceiveSome(char* into, size_t bytes_max) {
+  if (!knows_kind_) {
+    const Opening opening = OpeningOf(descriptor_);
+    if (opening == Opening::kNothingYet || opening == Opening::kEnded) {
+      errno = EAGAIN;
+      return opening == Opening::kEnded ? 0 : -1;
+    }
+    knows_kind_ = true;
+    port_.tls->Count(port_.option, opening);
+    if (opening == Opening::kTls) {
+      tls_ = std::make_unique<TlsSocket>(port_.tls->keys()->serving, descriptor_);
+    }
+  }
+  // What is dropped need not be deciphered.
+  return tls_ && sends_ ? tls_->Receive(into, bytes_max) : recv(descriptor_, into, bytes_max, 0);
+}
+
+bool HttpConnection::Fill() {
+  char buffer[kBufferBytes];
+  const ssize_t count = ReceiveSome(buffer, sizeof(buffer));
+  if (count <= 0) {
+    return count < 0 && (errno == EAGAIN || errno == EINTR);
+  }
+  received_.append(buffer, static_cast<size_t>(count));
+  return true;
+}
+
+bool HttpConnection::FindHead() {
+  received_.erase(0, std::exchange(taken_, 0));
+  received_.erase(0, received_.find_first_not_of("\r\n"));  // RFC 9112, section 2.2
+  head_bytes_ = HttpHeadLength(received_, searched_);
+  searched_ = received_.size();
+  if (head_bytes_ == 0 && received_.size() > kHttpHeadBytesMax) {
+    head_bytes_ = received_.size();
+  }
+  arrived_ = clock_->Now();
+  return head_bytes_ != 0;
+}
+
+HttpConnection::Arrival HttpConnection::Receive() {
+  if (!sends_) {
+    received_.clear();
+    return !broken_ && Fill() ? Arrival::kNothingYet : Arrival::kEnd;
+  }
+  if (FindHead()) {  // it came behind the last request
+    return Arrival::kHead;
+  }
+  if (!Fill()) {
+    return Arrival::kEnd;
+  }
+  return FindHead() ? Arrival::kHead : Arrival::kNothingYet;
+}
+
+std::string HttpConnection::TakeHead() {
+  searched_ = 0;
+  behind_ = Duration::zero();
+  taken_ = head_bytes_;
+  return received_.substr(0, head_bytes_);
+}
+
+void HttpConnection::EndSending() {
+  sends_ = false;
+  if (tls_ && !broken_) {
+    tls_->SendCloseNotify();
+  }
+  shutdown(descriptor_, SHUT_WR);
+}
+
+size_t HttpConnection::Read(char* into, size_t bytes_max) {
+  while (taken_ == received_.size()) {
+    received_.clear();
+    taken_ = 0;
+    const bool is_over = timeouts_().behind_max == Duration::zero();
+    if (is_over || !Fill() || (received_.empty() && !Await(POLLIN))) {
+      return 0;
+    }
+    Credit(received_.size());
+  }
+  const size_t count = received_.copy(into, bytes_max, taken_);
+  taken_ += count;
+  return count;
+}
+
+bool HttpConnection::Write(std::string_view bytes) {
+  if (bytes.size() > kBufferBytes) {
+    return Flush() && Send(bytes);
+  }
+  if (unsent_.size() + bytes.size() > kBufferBytes && !Flush()) {
+    return false;
+  }
+  unsent_ += bytes;
+  return !broken_;
+}
+
+bool HttpConnection::Flush() { return Send(std::exchange(unsent_, {})); }
+
+bool HttpConnection::Send(std::string_view bytes) {
+  while (!broken_ && !bytes.empty()) {
+    const ssize_t count =
+        tls_ ? tls_->Send(bytes) : send(descriptor_, bytes.data(), bytes.size(), MSG_NOSIGNAL);
+    if (count >= 0) {
+      bytes.remove_prefix(static_cast<size_t>(count));
+      Credit(static_cast<size_t>(count));
+    } else {
+      broken_ = (errno != EAGAIN && errno != EINTR) || !Await(POLLOUT);
+    }
+  }
+  return !broken_;
+}
+
+// Returns after one interval at the latest, ready or not: the kernel calls a connection writable
+// only when a third of its buffer is free, which for a slow reader is late.
+bool HttpConnection::Await(int16_t events) {
+  if (behind_ >= timeouts_().behind_max) {
+    return false;
+  }
+  const MonotonicTime begun = clock_->Now();
+  pollfd wait{.fd = descriptor_, .events = events, .revents = 0};
+  poll(&wait, 1, static_cast<int>(kHttpPollInterval / std::chrono::milliseconds(1)));
+  // Oversleeping is this machine's fault, and does not count against the client.
+  behind_ += std::min<Duration>(clock_->Now() - begun, kHttpPollInterval);
+  return true;
+}
+
+void HttpConnection::Credit(size_t bytes) {
+  if (behind_ > Duration::zero()) {
+    const std::chrono::microseconds earned(
+        static_cast<int64_t>(uint64_t{1'000'000} * bytes / timeouts_().bytes_per_second));
+    behind_ -= std::min<Duration>(earned, behind_);
+  }
+}
+
+bool HttpConnection::LacksTls() const {
+  return tls_ == nullptr && ModeOf(port_.tls) == TlsMode::kRequire;
+}
+
+std::shared_ptr<const internal::v1::Caller> HttpConnection::CallerWith(const HttpHead& head) const {
+  Credentials credentials{.address = peer_,
+                          .has_tls = tls_ != nullptr,
+                          .certificate_name = tls_ == nullptr ? "" : tls_->ClientName()};
+  if (const std::string* const header = head.Header("authorization")) {
+    credentials.authorization = *header;
+  }
+  return CallerOf(std::move(credentials));
+}
+
+bool HttpConnection::ClientIsGone() const {
+  pollfd look{.fd = descriptor_, .events = POLLRDHUP, .revents = 0};
+  return poll(&look, 1, 0) > 0;
+}
+
+}  // namespace quorate

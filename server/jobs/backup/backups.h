@@ -1,0 +1,69 @@
+#ifndef SERVER_JOBS_BACKUP_BACKUPS_H_
+#define SERVER_JOBS_BACKUP_BACKUPS_H_
+
+#include <memory>
+
+#include "common/random.h"
+#include "server/jobs/backup/keep_timers.h"
+#include "server/jobs/backup/record_reads.h"
+#include "server/service/admin_interface.h"
+#include "server/service/admission_window.h"
+
+namespace quorate {
+
+// A node's part in backups and restores (docs/internals/backups.md): the calls that any node
+// serves, and the timers of kept keyspaces. The caller must have authorized the requests.
+//
+// The node owns it. Handle may be called on any thread, and replies as services.h says.
+class Backups {
+ public:
+  // The pointers must outlive it.
+  struct Parts {
+    StepSender* sender;
+    Executor* polls;  // the control loop itself, whose timers are not calls' deadlines
+    const Clock* poll_clock;
+    Coordinator* quorum;
+    const DataStore* data;
+    uint64_t seed;
+    AdmissionWindow* window;
+  };
+
+  explicit Backups(const Parts& parts);
+
+  // Polls until the loop stops. Call it on the control loop.
+  void Start();
+  [[nodiscard]] RecordReads* replica_reads() { return &reads_; }
+
+  MethodHandler<kv::v1::ReadRecordsRequest> Handle;
+  MethodHandler<kv::v1::TakeSnapshotRequest> Handle;
+  MethodHandler<kv::v1::LoadRecordsRequest> Handle;
+
+ private:
+  template <class Response>
+  struct OpenCall;
+
+  // Runs Serve on the control loop, and replies by the deadline.
+  template <class Request, class Response>
+  void Run(const CallContext& call, const Request& request, Reply<Response> reply);
+  template <class Request, class Response>
+  Coroutine<> Answer(Request request, std::shared_ptr<OpenCall<Response>> call);
+
+  Coroutine<kv::v1::RecordPage> Serve(SharedView view, kv::v1::ReadRecordsRequest request,
+                                      MonotonicTime deadline);
+  Coroutine<kv::v1::TakeSnapshotResponse> Serve(SharedView view,
+                                                kv::v1::TakeSnapshotRequest request,
+                                                MonotonicTime deadline);
+  Coroutine<kv::v1::LoadRecordsResponse> Serve(SharedView view, kv::v1::LoadRecordsRequest request,
+                                               MonotonicTime deadline);
+
+  const Parts parts_;
+  StepSender* const sender_;
+  SeededRandom random_;
+  RecordReads reads_;
+  KeepTimers timers_;
+  CoroutineScope scope_;
+};
+
+}  // namespace quorate
+
+#endif  // SERVER_JOBS_BACKUP_BACKUPS_H_

@@ -1,0 +1,41 @@
+#ifndef SERVER_JOBS_BACKUP_KEEP_TIMERS_H_
+#define SERVER_JOBS_BACKUP_KEEP_TIMERS_H_
+
+#include <map>
+#include <utility>
+#include <vector>
+
+#include "server/transactions/step_sender.h"
+
+namespace quorate {
+
+// Counts down how long dropped keyspaces and backup jobs are kept. Every node times them by its
+// steady clock, and the meta leader proposes the steps. So no wall clock can erase data early.
+// Restarts only make it stay longer.
+//
+// The Backups object owns it. It runs on the control loop.
+class KeepTimers {
+ public:
+  // `sender` must outlive it.
+  explicit KeepTimers(StepSender* sender) : sender_(sender), scope_(sender->parts().control) {}
+
+  void Poll(const ClusterView& view);
+
+ private:
+  using Key = std::pair<uint64_t /*keyspace*/, uint64_t /*job, or 0*/>;
+
+  struct Timer {
+    uint64_t keep_ms = 0;
+    MonotonicTime since;  // when this node first saw that value
+  };
+
+  Coroutine<> Propose(std::vector<internal::v1::ClusterCommand> commands);
+
+  StepSender* const sender_;
+  std::map<Key, Timer> timers_;
+  CoroutineScope scope_;
+};
+
+}  // namespace quorate
+
+#endif  // SERVER_JOBS_BACKUP_KEEP_TIMERS_H_

@@ -1,0 +1,20 @@
+#ifndef SERVER_JOBS_BACKUP_RECORD_LOADS_H_
+#define SERVER_JOBS_BACKUP_RECORD_LOADS_H_
+
+#include "kv/v1/admin.pb.h"
+#include "server/transactions/step_sender.h"
+
+namespace quorate {
+
+// Serves Admin.LoadRecords on any node. A raft partition logs the records through its leader. In a
+// quorum partition every owner must store them, so that any read finds them later.
+//
+// It runs on the control loop. `sender` must outlive it, and `place` points into `view`.
+Coroutine<kv::v1::LoadRecordsResponse> LoadRecords(StepSender* sender, SharedView view,
+                                                   GroupPlace place,
+                                                   kv::v1::LoadRecordsRequest request,
+                                                   MonotonicTime deadline);
+
+}  // namespace quorate
+
+#endif  // SERVER_JOBS_BACKUP_RECORD_LOADS_H_

@@ -1,0 +1,45 @@
+#ifndef SERVER_TRANSACTIONS_FINISHED_ATTEMPTS_H_
+#define SERVER_TRANSACTIONS_FINISHED_ATTEMPTS_H_
+
+#include <chrono>
+#include <map>
+#include <vector>
+
+#include "server/transactions/step_sender.h"
+
+namespace quorate {
+
+// Holds the attempts whose commit records are no longer needed. The primary's next commit deletes
+// those, which saves a log entry for each. If none comes soon, they are released singly.
+//
+// A TransactionCoordinator owns it and uses it on the control loop.
+class FinishedAttempts {
+ public:
+  // Well before a TransactionRecovery would resolve them once more.
+  static constexpr Duration kReleaseAfter = std::chrono::milliseconds(250);
+
+  // `sender` must outlive it.
+  explicit FinishedAttempts(StepSender* sender)
+      : sender_(sender), scope_(sender->parts().control) {}
+
+  void Add(internal::v1::AttemptId attempt);
+  // The caller must add them again if its commit is not applied.
+  [[nodiscard]] std::vector<internal::v1::AttemptId> Take(GroupId primary);
+
+ private:
+  struct Waiting {
+    std::vector<internal::v1::AttemptId> attempts{};
+    MonotonicTime due{};  // of the first
+  };
+
+  // Runs as long as `waiting_` has the group.
+  Coroutine<> ReleaseWhenDue(GroupId primary);
+
+  StepSender* const sender_;
+  std::map<GroupId, Waiting> waiting_;
+  CoroutineScope scope_;
+};
+
+}  // namespace quorate
+
+#endif  // SERVER_TRANSACTIONS_FINISHED_ATTEMPTS_H_

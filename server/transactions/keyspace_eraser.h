@@ -1,0 +1,66 @@
+// Every EraseKeyspaces command comes from here. proto/keyspace_kind.h has the rules.
+#ifndef SERVER_TRANSACTIONS_KEYSPACE_ERASER_H_
+#define SERVER_TRANSACTIONS_KEYSPACE_ERASER_H_
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "kv/v1/admin.pb.h"
+#include "server/cluster/membership.h"
+#include "server/transactions/step_sender.h"
+
+namespace quorate {
+
+// Returns the command for an operator's purge, or nullopt if nothing hidden has that name.
+[[nodiscard]] absl::StatusOr<std::optional<internal::v1::ClusterCommand>> PlanPurge(
+    const internal::v1::ClusterState& state, const kv::v1::PurgeKeyspaceRequest& request);
+
+// Runs on the meta leader. It ends the keeping of keyspaces that are in the way (early_purge.h) or
+// whose parent is gone, and erases those that are no longer kept. A commit record may be all that
+// says that writes in other keyspaces must be applied. So it first closes each partition, which
+// then commits nothing more, and waits until none has such a record. A new leader begins again.
+//
+// Transactions owns it. It runs on the control loop.
+class KeyspaceEraser {
+ public:
+  // The pointers must outlive it.
+  KeyspaceEraser(StepSender* sender, const Membership* membership)
+      : sender_(sender), membership_(membership), purges_(sender->parts().control) {}
+
+  // Makes another try for each such keyspace, unless one is running.
+  void Poll();
+  [[nodiscard]] std::vector<kv::v1::Task> Tasks() const;
+
+ private:
+  struct Job {
+    std::string name;  // NAME~ID
+    MonotonicTime since;
+    size_t partitions = 0;
+    std::set<GroupId> open{};
+    std::string why{};
+    CoroutineScope scope;
+  };
+
+  void PurgeUnneeded(const ClusterView& view);
+  // Returns the id of a kept keyspace that is in the way, or 0.
+  [[nodiscard]] uint64_t NextInTheWay(const ClusterView& view);
+  Coroutine<> Erase(uint64_t keyspace_id, Job* job);
+  Coroutine<> Close(GroupId group, Job* job);
+
+  StepSender* const sender_;
+  const Membership* const membership_;
+  std::map<uint64_t /*keyspace*/, Job> jobs_;
+  MonotonicTime next_early_purge_{};
+  // The keyspace that only silent nodes put in the way, and since when this leader has seen that.
+  std::optional<std::pair<uint64_t, MonotonicTime>> awaited_;
+  CoroutineScope purges_;
+};
+
+}  // namespace quorate
+
+#endif  // SERVER_TRANSACTIONS_KEYSPACE_ERASER_H_

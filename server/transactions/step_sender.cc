@@ -1,0 +1,115 @@
+#include "server/transactions/step_sender.h"
+
+#include <utility>
+
+#include "fmt/format.h"
+#include "proto/error_detail.h"
+#include "server/service/forwarding/forwarded_call.h"
+
+namespace quorate {
+
+using internal::v1::AppliedResult;
+using internal::v1::Command;
+
+namespace {
+
+// Drops the routing hints, which the client would take for those of its own request.
+absl::Status ErrorAt(const std::string& where, kv::v1::Reason reason, const absl::Status& error) {
+  const kv::v1::ErrorDetail original = DetailOf(error).value_or(kv::v1::ErrorDetail());
+  kv::v1::ErrorDetail detail;
+  detail.set_reason(reason);
+  detail.set_outcome(OutcomeOf(error));
+  detail.set_field(original.field());
+  detail.set_retry_delay_ms(original.retry_delay_ms());
+  return MakeError(detail, fmt::format("{}: {}", where, std::string(error.message())));
+}
+
+}  // namespace
+
+Command StepSender::CommandOf(TransactionKind kind, const internal::v1::AttemptId& attempt) {
+  Command command;
+  command.mutable_transaction()->set_kind(kind);
+  *command.mutable_transaction()->mutable_attempt() = attempt;
+  return command;
+}
+
+Coroutine<AppliedResult> StepSender::Send(GroupId group, Command command, MonotonicTime deadline) {
+  internal::v1::PassedRequest request;
+  request.mutable_step()->set_group_id(group.value());
+  *request.mutable_step()->mutable_command() = std::move(command);
+  auto answer = co_await Await<internal::v1::PassedAnswer>([&](auto done) {
+    ForwardedCall::StartRound(&forwarding_, host_->LeaderOf(group), std::move(request), deadline,
+                              std::move(done));
+  });
+  if (answer.ok()) {
+    co_return std::move(*answer->mutable_step());
+  }
+  const absl::Status& error = answer.status();
+  co_return ErrorAt(NameOf(group),
+                    IsForAnotherNode(error) ? kv::v1::REASON_NO_LEADER : ReasonOf(error), error);
+}
+
+Coroutine<AppliedResult> StepSender::SendToOwner(NodeId node, ReplicaId owner, Command command,
+                                                 MonotonicTime deadline) {
+  internal::v1::PassedRequest request;
+  request.mutable_step()->set_group_id(GroupOfOwner(owner).value());
+  *request.mutable_step()->mutable_command() = std::move(command);
+  CO_ASSIGN(internal::v1::PassedAnswer answer, Ask(node, std::move(request), deadline));
+  co_return std::move(*answer.mutable_step());
+}
+
+Coroutine<internal::v1::PassedAnswer> StepSender::Ask(NodeId node,
+                                                      internal::v1::PassedRequest request,
+                                                      MonotonicTime deadline) const {
+  if (!parts().client->Reaches(node)) {
+    co_return MakeError(kv::v1::REASON_NO_LEADER, kv::v1::OUTCOME_NOT_DONE,
+                        fmt::format("node {} is out of reach", node.value()));
+  }
+  auto answer = co_await Await<internal::v1::PassedAnswer>(
+      [&](auto done) { parts().client->Ask(node, std::move(request), deadline, std::move(done)); });
+  if (!answer.ok()) {
+    co_return ErrorAt(fmt::format("node {}", node.value()), ReasonOf(answer.status()),
+                      answer.status());
+  }
+  co_return answer;
+}
+
+Coroutine<AppliedResult> StepSender::Tell(GroupId group, TransactionKind kind,
+                                          internal::v1::AttemptId attempt, MonotonicTime deadline) {
+  // A group with a higher id may be one that this node has not heard of yet.
+  if (const auto view = parts().view->Get(); view->group(group.value()).keyspace == nullptr &&
+                                             group.value() < view->state().next_group_id()) {
+    co_return AppliedResult();
+  }
+  co_return co_await Send(group, CommandOf(kind, attempt), deadline);
+}
+
+Coroutine<> StepSender::Finish(GroupId group, TransactionKind kind,
+                               internal::v1::AttemptId attempt) {
+  CO_TRY(Tell(group, kind, std::move(attempt), Now() + kTimeout));
+  co_return absl::OkStatus();
+}
+
+void StepSender::TellMetaLeader(internal::v1::PassedRequest request) const {
+  if (const NodeId leader = meta_->leader(); !leader.IsZero() && parts().client->Reaches(leader)) {
+    parts().client->Ask(leader, std::move(request), Now() + kTimeout,
+                        [](const auto& /*answer*/) {});
+  }
+}
+
+Coroutine<> StepSender::Propose(internal::v1::ClusterCommand command, Duration timeout) const {
+  co_return co_await Await(
+      [&](auto done) { meta_->Propose(std::move(command), Now() + timeout, std::move(done)); });
+}
+
+std::string StepSender::NameOf(GroupId group) const {
+  const auto view = parts().view->Get();
+  const GroupPlace place = view->group(group.value());
+  if (place.keyspace == nullptr) {
+    return fmt::format("group {}", group.value());
+  }
+  return fmt::format("partition {} of {}{}", place.placement->partition(),
+                     RulesOf(*place.keyspace).subject, RealName(place.keyspace->name()));
+}
+
+}  // namespace quorate

@@ -1,0 +1,65 @@
+#ifndef SERVER_TRANSACTIONS_TRANSACTIONS_H_
+#define SERVER_TRANSACTIONS_TRANSACTIONS_H_
+
+#include <cstdint>
+#include <map>
+#include <utility>
+#include <vector>
+
+#include "server/transactions/keyspace_eraser.h"
+#include "server/transactions/step_sender.h"
+#include "server/transactions/transaction_coordinator.h"
+#include "server/transactions/transaction_recovery.h"
+
+namespace quorate {
+
+// A node's part in transactions across partitions. It owns the coordinator, polls the parts that
+// clean up, and serves the steps that nodes send to the partitions led here.
+//
+// The node owns it. Serve may be called on any thread; all else runs on the control loop.
+class Transactions final : public NodeRequestServer {
+ public:
+  // The pointers must outlive it.
+  struct Parts {
+    ForwardingContext::Parts forwarding;
+    Executor* polls;  // the control loop itself, whose timers are not calls' deadlines
+    const Clock* poll_clock;
+    ReplicaHost* host;
+    const MetaClient* meta;
+    const Membership* membership;
+    MetricsRegistry* metrics;
+    uint64_t nonce;
+  };
+
+  explicit Transactions(const Parts& parts);
+
+  // Polls until the loop stops.
+  void Start();
+
+  [[nodiscard]] StepSender* sender() { return &sender_; }
+  [[nodiscard]] TransactionRunner* runner() { return &coordinator_; }
+  void Serve(const internal::v1::PassedRequest& request, MonotonicTime deadline,
+             Callback<internal::v1::PassedAnswer> done) override;
+  // On the meta leader, returns the cluster's stuck transactions and unfinished drops.
+  [[nodiscard]] std::vector<kv::v1::Task> Tasks() const;
+
+ private:
+  struct Report {
+    internal::v1::StuckTransactions::Partition stuck;
+    MonotonicTime heard;
+  };
+
+  void Log(const internal::v1::TransactionStep& step, MonotonicTime deadline,
+           Callback<internal::v1::PassedAnswer> done);
+
+  const Parts parts_;
+  StepSender sender_;
+  TransactionCoordinator coordinator_;
+  TransactionRecovery recovery_;
+  KeyspaceEraser eraser_;
+  std::map<uint64_t /*group*/, Report> reports_;
+};
+
+}  // namespace quorate
+
+#endif  // SERVER_TRANSACTIONS_TRANSACTIONS_H_
