@@ -177,9 +177,9 @@ void Membership::Dispatch(const Envelope& envelope) {
       return join_handler_.OnRequest(envelope, view.get());
     case Envelope::kHeartbeat:
       return OnHeartbeat(envelope, view.get());
-    case Envelope::kQuietQuestion:
-      return quiescence_gossip_.OnQuestion(envelope);
-    case Envelope::kQuietAnswer:
+    case Envelope::kQuietRequest:
+      return quiescence_gossip_.OnRequest(envelope);
+    case Envelope::kQuietResponse:
       return quiescence_gossip_.OnAnswer(envelope);
     case Envelope::kPullRequest:
       return state_gossip_.OnPullRequest(envelope, view.get());
@@ -187,9 +187,9 @@ void Membership::Dispatch(const Envelope& envelope) {
       return state_gossip_.OnPullResponse(envelope);
     case Envelope::kMembershipSettled:
       return placement_controller_.FinishMove(envelope.membership_settled());
-    case Envelope::kStartQuestion:
-      return rollback_probe_.OnQuestion(envelope, view.get());
-    case Envelope::kStartAnswer:
+    case Envelope::kStartRequest:
+      return rollback_probe_.OnRequest(envelope, view.get());
+    case Envelope::kStartResponse:
       return rollback_probe_.OnAnswer(envelope);
     case Envelope::kDamageReport:
       return placement_controller_.OnDamageReport(envelope);

@@ -17,7 +17,7 @@ using EnvelopeField =
     std::remove_pointer_t<std::invoke_result_t<decltype(kField), internal::v1::Envelope>>;
 
 // Both ends of one kind of call between nodes, named by the `mutable_` accessors of its two
-// envelope fields. Both messages carry the call's number in `question`. A request is sent once, and
+// envelope fields. Both messages carry the call's number in `rpc_id`. A request is sent once, and
 // the network may lose or duplicate it. PendingRpcs describes threads, limits and cancellation.
 template <auto kRequest, auto kResponse, class Done = Callback<EnvelopeField<kResponse>>>
 class PeerRpc : public PendingRpcs<EnvelopeField<kResponse>, Done> {
@@ -53,12 +53,12 @@ class PeerRpc : public PendingRpcs<EnvelopeField<kResponse>, Done> {
   void Receive(Envelope&& envelope, auto handler) {
     if (envelope.control_case() == response_case_) {
       Response& response = *(envelope.*kResponse)();
-      const uint64_t number = response.question();
+      const uint64_t number = response.rpc_id();
       this->End(number, std::move(response));
       return;
     }
     Request request = std::move(*(envelope.*kRequest)());
-    Responder reply{messenger_, std::move(envelope), request.question()};
+    Responder reply{messenger_, std::move(envelope), request.rpc_id()};
     handler(std::move(request), std::move(reply));
   }
 
@@ -86,7 +86,7 @@ class PeerRpc : public PendingRpcs<EnvelopeField<kResponse>, Done> {
 
   template <auto kField>
   static Envelope Pack(uint64_t number, EnvelopeField<kField>&& message) {
-    message.set_question(number);
+    message.set_rpc_id(number);
     Envelope envelope;
     *(envelope.*kField)() = std::move(message);
     return envelope;

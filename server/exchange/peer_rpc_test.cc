@@ -15,8 +15,8 @@ namespace quorate {
 namespace {
 
 using internal::v1::Envelope;
-using internal::v1::ReadIndexAnswer;
-using internal::v1::ReadIndexQuestion;
+using internal::v1::ReadIndexRequest;
+using internal::v1::ReadIndexResponse;
 using std::chrono::seconds;
 using ::testing::ElementsAre;
 using ::testing::IsEmpty;
@@ -36,7 +36,8 @@ class EnvelopeRecorder final : public PeerNetwork {
 // The PeerRpc is on node 1, and the test plays node 2.
 class PeerRpcTest : public ::testing::Test {
  protected:
-  using Rpc = PeerRpc<&Envelope::mutable_read_index_question, &Envelope::mutable_read_index_answer>;
+  using Rpc =
+      PeerRpc<&Envelope::mutable_read_index_request, &Envelope::mutable_read_index_response>;
   static constexpr uint64_t kNonce = 700;
 
   PeerRpcTest() {
@@ -51,25 +52,25 @@ class PeerRpcTest : public ::testing::Test {
                     .ok());
   }
 
-  Callback<ReadIndexAnswer> Record(const std::string& name) {
-    return [this, name](absl::StatusOr<ReadIndexAnswer> answer) {
+  Callback<ReadIndexResponse> Record(const std::string& name) {
+    return [this, name](absl::StatusOr<ReadIndexResponse> answer) {
       ended_.push_back(name + " " +
                        (answer.ok() ? std::to_string(answer->index())
                                     : absl::StatusCodeToString(answer.status().code())));
     };
   }
   void Call(const std::string& name, Duration timeout) {
-    ReadIndexQuestion request;
+    ReadIndexRequest request;
     request.set_group_id(5);
     rpc_.Call(NodeId(2), std::move(request), clock_.Now() + timeout, Record(name));
   }
-  [[nodiscard]] const ReadIndexQuestion& Sent(size_t index) const {
-    return network_.sent.at(index).read_index_question();
+  [[nodiscard]] const ReadIndexRequest& Sent(size_t index) const {
+    return network_.sent.at(index).read_index_request();
   }
   void Respond(uint64_t number, uint64_t index) {
     Envelope envelope;
-    envelope.mutable_read_index_answer()->set_question(number);
-    envelope.mutable_read_index_answer()->set_index(index);
+    envelope.mutable_read_index_response()->set_rpc_id(number);
+    envelope.mutable_read_index_response()->set_index(index);
     rpc_.Receive(std::move(envelope), [](auto&&...) { ADD_FAILURE() << "served a response"; });
   }
 
@@ -86,12 +87,12 @@ class PeerRpcTest : public ::testing::Test {
 TEST_F(PeerRpcTest, MatchesResponsesByNumberAndIgnoresDuplicatesAndStrays) {
   Call("a", seconds(1));
   Call("b", seconds(1));
-  EXPECT_EQ(Sent(0).question(), kNonce + 1);
+  EXPECT_EQ(Sent(0).rpc_id(), kNonce + 1);
   EXPECT_EQ(Sent(0).group_id(), 5U);
   Respond(1, 99);
-  Respond(Sent(1).question(), 20);
-  Respond(Sent(1).question(), 21);
-  Respond(Sent(0).question(), 10);
+  Respond(Sent(1).rpc_id(), 20);
+  Respond(Sent(1).rpc_id(), 21);
+  Respond(Sent(0).rpc_id(), 10);
   EXPECT_THAT(ended_, ElementsAre("b 20", "a 10"));
   EXPECT_EQ(clock_.waiting(), 0U);
 }
@@ -102,7 +103,7 @@ TEST_F(PeerRpcTest, FailsAtTheDeadlineWithoutResending) {
   clock_.RunFor(seconds(1));
   EXPECT_THAT(ended_, IsEmpty());
   clock_.RunFor(seconds(1));
-  Respond(Sent(0).question(), 10);
+  Respond(Sent(0).rpc_id(), 10);
   EXPECT_THAT(ended_, ElementsAre("a DEADLINE_EXCEEDED"));
   EXPECT_THAT(network_.sent, SizeIs(1));
 }
@@ -117,7 +118,7 @@ TEST_F(PeerRpcTest, SendsNothingWithLessThanAMillisecondLeft) {
 TEST_F(PeerRpcTest, BothEndsCapTheTimeout) {
   Call("a", seconds(61));
   EXPECT_EQ(Sent(0).timeout_ms(), 60'000U);
-  ReadIndexQuestion request;
+  ReadIndexRequest request;
   request.set_timeout_ms(UINT32_MAX);
   EXPECT_EQ(rpc_.DeadlineOf(request), clock_.Now() + seconds(60));
 }
@@ -137,7 +138,7 @@ TEST_F(PeerRpcTest, RefusesCallsAtTheLimitUntilOneEnds) {
 
 TEST_F(PeerRpcTest, CancelledCallKeepsNoCallbackOrTimer) {
   Call("a", seconds(1));
-  const uint64_t number = Sent(0).question();
+  const uint64_t number = Sent(0).rpc_id();
   rpc_.Cancel(number);
   rpc_.SetTimer(number, clock_.Now() + seconds(1), [] {});
   Respond(number, 10);
@@ -147,30 +148,29 @@ TEST_F(PeerRpcTest, CancelledCallKeepsNoCallbackOrTimer) {
 
 TEST_F(PeerRpcTest, CallbackMayCallAgain) {
   Respond(rpc_.OpenUnbounded([this](const auto&) { Call("b", seconds(1)); }), 10);
-  Respond(Sent(0).question(), 20);
+  Respond(Sent(0).rpc_id(), 20);
   EXPECT_THAT(ended_, ElementsAre("b 20"));
 }
 
 TEST_F(PeerRpcTest, ResponderRepliesToTheCallerAfterTheRpcIsDestroyed) {
   Envelope envelope;
   envelope.set_from_node(2);
-  envelope.mutable_read_index_question()->set_question(33);
-  envelope.mutable_read_index_question()->set_timeout_ms(2000);
-  absl::AnyInvocable<void(ReadIndexAnswer)> reply;
+  envelope.mutable_read_index_request()->set_rpc_id(33);
+  envelope.mutable_read_index_request()->set_timeout_ms(2000);
+  absl::AnyInvocable<void(ReadIndexResponse)> reply;
   auto rpc = std::make_unique<Rpc>(&clock_, &loop_, &messenger_, kNonce);
-  rpc->Receive(std::move(envelope),
-               [&](const ReadIndexQuestion& request, Rpc::Responder responder) {
-                 EXPECT_EQ(rpc->DeadlineOf(request), clock_.Now() + seconds(2));
-                 reply = std::move(responder);
-               });
+  rpc->Receive(std::move(envelope), [&](const ReadIndexRequest& request, Rpc::Responder responder) {
+    EXPECT_EQ(rpc->DeadlineOf(request), clock_.Now() + seconds(2));
+    reply = std::move(responder);
+  });
   rpc.reset();
-  ReadIndexAnswer answer;
+  ReadIndexResponse answer;
   answer.set_index(10);
   reply(answer);
   ASSERT_THAT(network_.sent, SizeIs(1));
   EXPECT_EQ(network_.sent[0].to_node(), 2U);
-  EXPECT_EQ(network_.sent[0].read_index_answer().question(), 33U);
-  EXPECT_EQ(network_.sent[0].read_index_answer().index(), 10U);
+  EXPECT_EQ(network_.sent[0].read_index_response().rpc_id(), 33U);
+  EXPECT_EQ(network_.sent[0].read_index_response().index(), 10U);
 }
 
 }  // namespace

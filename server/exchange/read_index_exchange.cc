@@ -5,8 +5,8 @@
 
 namespace quorate {
 
-using internal::v1::ReadIndexAnswer;
-using internal::v1::ReadIndexQuestion;
+using internal::v1::ReadIndexRequest;
+using internal::v1::ReadIndexResponse;
 
 void ReadIndexExchange::Ask(NodeId node_id, GroupId group, MonotonicTime until,
                             Callback<uint64_t> done) {
@@ -19,10 +19,10 @@ void ReadIndexExchange::Ask(NodeId node_id, GroupId group, MonotonicTime until,
                });
     return;
   }
-  ReadIndexQuestion request;
+  ReadIndexRequest request;
   request.set_group_id(group.value());
   rpc_.Call(node_id, std::move(request), until,
-            [done = std::move(done)](absl::StatusOr<ReadIndexAnswer> answer) mutable {
+            [done = std::move(done)](absl::StatusOr<ReadIndexResponse> answer) mutable {
               if (!answer.ok()) {
                 done(answer.status());
               } else if (!answer->served()) {
@@ -34,15 +34,15 @@ void ReadIndexExchange::Ask(NodeId node_id, GroupId group, MonotonicTime until,
 }
 
 void ReadIndexExchange::OnEnvelope(internal::v1::Envelope envelope) {
-  rpc_.Receive(std::move(envelope), [this](const ReadIndexQuestion& request, auto reply) {
+  rpc_.Receive(std::move(envelope), [this](const ReadIndexRequest& request, auto reply) {
     const std::shared_ptr<void> slot = serving_.Take(GroupId(request.group_id()));
     if (slot == nullptr) {
-      reply(ReadIndexAnswer());
+      reply(ReadIndexResponse());
       return;
     }
     host_->Get(GroupId(request.group_id()), "", {.deadline = rpc_.DeadlineOf(request)},
                [slot, respond = std::move(reply)](absl::StatusOr<ReadAnswer> read) {
-                 ReadIndexAnswer answer;
+                 ReadIndexResponse answer;
                  answer.set_served(read.ok());
                  answer.set_index(read.ok() ? read->applied_index : 0);
                  respond(std::move(answer));

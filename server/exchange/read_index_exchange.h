@@ -42,8 +42,8 @@ class ReadIndexExchange : public ReadIndexClient, public EnvelopeReceiver {
 
   ReplicaHost* const host_;
   FairSlots serving_{kServingMax};
-  PeerRpc<&internal::v1::Envelope::mutable_read_index_question,
-          &internal::v1::Envelope::mutable_read_index_answer>
+  PeerRpc<&internal::v1::Envelope::mutable_read_index_request,
+          &internal::v1::Envelope::mutable_read_index_response>
       rpc_;
 };
 

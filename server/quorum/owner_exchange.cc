@@ -122,7 +122,7 @@ void OwnerExchange::Serve(OwnerRequest request, MonotonicTime deadline,
   // deadline anyway.
   if (WaitsForAWrite(request)) {
     // Remote callers time out by themselves.
-    const bool own = request.question() == 0;
+    const bool own = request.rpc_id() == 0;
     const auto number = waiting_.Open(
         deadline, [own, done = std::move(done)](absl::StatusOr<OwnerAnswer> answer) mutable {
           if (answer.ok() || own) {

@@ -87,7 +87,7 @@ class OwnerExchangeTest : public ::testing::Test {
     internal::v1::Envelope envelope;
     envelope.set_from_node(2);
     envelope.set_from_address("node 2");
-    request.set_question(question);
+    request.set_rpc_id(question);
     request.set_timeout_ms(2000);
     *envelope.mutable_owner_request() = std::move(request);
     exchange_.OnEnvelope(std::move(envelope));

@@ -15,7 +15,7 @@ namespace quorate {
 //   - has been silent for `silence_max`;
 //   - has restarted;
 //   - no longer leads them in their term. If the digests differ twice in a row, the node is asked
-//     about each group (QuietQuestion), and those that it denies (QuietAnswer) are woken. A single
+//     about each group (QuietRequest), and those that it denies (QuietResponse) are woken. A single
 //     mismatch is normal, since the two nodes do not quiesce or wake a group at the same moment.
 // The checks repeat while the condition lasts, so any message may be lost.
 //

@@ -26,7 +26,7 @@ enum class DiskLevel : uint8_t {
 }
 
 // The touches for which a disk has room. Only a full disk lacks it. Heartbeats carry these numbers.
-enum class TouchRoom : uint8_t { kAny = 0, kSmallOnly = 1, kNone = 2 };
+enum class TouchRoom : uint8_t { kAny = 0, kRenewalsOnly = 1, kNone = 2 };
 
 struct alignas(4) DiskState {
   DiskLevel level = DiskLevel::kHasRoom;

@@ -266,7 +266,8 @@ class AdmissionTicket {
 };
 
 // Calls WaitFor if the request has a ticket.
-[[nodiscard]] inline absl::Status WaitForPartition(AdmissionTicket* ticket, GroupId partition) {
+[[nodiscard]] inline absl::Status ReservePartitionShare(AdmissionTicket* ticket,
+                                                        GroupId partition) {
   return ticket == nullptr ? absl::OkStatus() : ticket->WaitFor(partition);
 }
 

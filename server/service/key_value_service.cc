@@ -176,7 +176,8 @@ absl::StatusOr<NodeKeyValueService::Admitted> NodeKeyValueService::AdmitKey(
     if (absl::Status epoch = CheckPolicyEpoch(header, *admitted->keyspace); !epoch.ok()) {
       return epoch;
     }
-    if (absl::Status reserved = WaitForPartition(call.ticket, admitted->group()); !reserved.ok()) {
+    if (absl::Status reserved = ReservePartitionShare(call.ticket, admitted->group());
+        !reserved.ok()) {
       return reserved;
     }
   }
@@ -230,7 +231,8 @@ void NodeKeyValueService::Handle(const CallContext& call, const kv::v1::GetReque
   }
   // What may have to wait for the partition is counted for it; reads of any replica never wait.
   if (quorum || mode != kv::v1::READ_MODE_ANY) {
-    if (absl::Status reserved = WaitForPartition(call.ticket, admitted->group()); !reserved.ok()) {
+    if (absl::Status reserved = ReservePartitionShare(call.ticket, admitted->group());
+        !reserved.ok()) {
       reply(std::move(reserved));
       return;
     }
@@ -352,7 +354,7 @@ void NodeKeyValueService::Handle(const CallContext& call, const kv::v1::BatchReq
   }
   // A batch may wait for any of its partitions, so all batches share one admission account, which
   // leaves half of the capacity to other requests.
-  if (absl::Status reserved = WaitForPartition(call.ticket, Admission::kManyPartitions);
+  if (absl::Status reserved = ReservePartitionShare(call.ticket, Admission::kManyPartitions);
       !reserved.ok()) {
     reply(std::move(reserved));
     return;

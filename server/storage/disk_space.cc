@@ -147,9 +147,9 @@ TouchRoom TouchRoomOf(int64_t room, int64_t unit) {
   const auto fits = [&](DiskSpace::Use use) {
     return room >= unit * kUseUnits[static_cast<size_t>(use)];
   };
-  return fits(DiskSpace::Use::kValue)        ? TouchRoom::kAny
-         : fits(DiskSpace::Use::kSmallTouch) ? TouchRoom::kSmallOnly
-                                             : TouchRoom::kNone;
+  return fits(DiskSpace::Use::kValue)     ? TouchRoom::kAny
+         : fits(DiskSpace::Use::kRenewal) ? TouchRoom::kRenewalsOnly
+                                          : TouchRoom::kNone;
 }
 
 int64_t CostOf(DiskSpace::Use use, size_t bytes) {

@@ -35,7 +35,7 @@ class DiskSpace {
   enum class Store : uint8_t { kLog, kData };
   // Each of these may go further into the reserve than the one before. A rewrite is what a
   // committed entry writes to the data store beyond its own size.
-  enum class Use : uint8_t { kCopy, kValue, kSmallTouch, kDeletion, kFollower, kRewrite };
+  enum class Use : uint8_t { kCopy, kValue, kRenewal, kDeletion, kFollower, kRewrite };
   enum class Fit : uint8_t { kYes, kLater, kNo };
 
   struct Options {

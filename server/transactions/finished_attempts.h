@@ -5,7 +5,7 @@
 #include <map>
 #include <vector>
 
-#include "server/transactions/step_sender.h"
+#include "server/transactions/partition_client.h"
 
 namespace quorate {
 
@@ -19,7 +19,7 @@ class FinishedAttempts {
   static constexpr Duration kReleaseAfter = std::chrono::milliseconds(250);
 
   // `sender` must outlive it.
-  explicit FinishedAttempts(StepSender* sender)
+  explicit FinishedAttempts(PartitionClient* sender)
       : sender_(sender), scope_(sender->parts().control) {}
 
   void Add(internal::v1::AttemptId attempt);
@@ -35,7 +35,7 @@ class FinishedAttempts {
   // Runs as long as `waiting_` has the group.
   Coroutine<> ReleaseWhenDue(GroupId primary);
 
-  StepSender* const sender_;
+  PartitionClient* const sender_;
   std::map<GroupId, Waiting> waiting_;
   CoroutineScope scope_;
 };

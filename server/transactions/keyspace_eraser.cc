@@ -134,7 +134,7 @@ uint64_t KeyspaceEraser::NextInTheWay(const ClusterView& view) {
 
 Coroutine<> KeyspaceEraser::Erase(uint64_t keyspace_id, Job* job) {
   const std::vector<GroupId> open(job->open.begin(), job->open.end());
-  CO_TRY(ForEachIndex(open.size(), StepSender::kParallelMax,
+  CO_TRY(ForEachIndex(open.size(), PartitionClient::kParallelMax,
                       [&](size_t i) { return Close(open[i], job); }));
   internal::v1::ClusterCommand command;
   command.mutable_erase_keyspaces()->add_keyspace_ids(keyspace_id);
@@ -145,7 +145,7 @@ Coroutine<> KeyspaceEraser::Erase(uint64_t keyspace_id, Job* job) {
 Coroutine<> KeyspaceEraser::Close(GroupId group, Job* job) {
   const internal::v1::AttemptId none;
   const auto closed = co_await sender_->Tell(group, internal::v1::TransactionCommand::KIND_CLOSE,
-                                             none, sender_->Now() + StepSender::kTimeout);
+                                             none, sender_->Now() + PartitionClient::kTimeout);
   if (closed.ok() && !closed->existed()) {
     job->open.erase(group);
     co_return absl::OkStatus();

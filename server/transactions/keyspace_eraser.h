@@ -12,7 +12,7 @@
 
 #include "kv/v1/admin.pb.h"
 #include "server/cluster/membership.h"
-#include "server/transactions/step_sender.h"
+#include "server/transactions/partition_client.h"
 
 namespace quorate {
 
@@ -29,7 +29,7 @@ namespace quorate {
 class KeyspaceEraser {
  public:
   // The pointers must outlive it.
-  KeyspaceEraser(StepSender* sender, const Membership* membership)
+  KeyspaceEraser(PartitionClient* sender, const Membership* membership)
       : sender_(sender), membership_(membership), purges_(sender->parts().control) {}
 
   // Makes another try for each such keyspace, unless one is running.
@@ -52,7 +52,7 @@ class KeyspaceEraser {
   Coroutine<> Erase(uint64_t keyspace_id, Job* job);
   Coroutine<> Close(GroupId group, Job* job);
 
-  StepSender* const sender_;
+  PartitionClient* const sender_;
   const Membership* const membership_;
   std::map<uint64_t /*keyspace*/, Job> jobs_;
   MonotonicTime next_early_purge_{};

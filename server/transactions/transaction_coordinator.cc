@@ -76,7 +76,7 @@ struct TransactionCoordinator::Attempt {
   bool refused = false;  // by what a prepare found
 };
 
-TransactionCoordinator::TransactionCoordinator(StepSender* sender, MetricsRegistry* metrics,
+TransactionCoordinator::TransactionCoordinator(PartitionClient* sender, MetricsRegistry* metrics,
                                                uint64_t nonce)
     : sender_(sender),
       commits_(TransactionsCounter(metrics, "committed")),
@@ -216,7 +216,7 @@ Coroutine<> TransactionCoordinator::AwaitKeyspaces(const Call* call) {
                                       primary.name()));
     }
     if (std::has_single_bit(static_cast<unsigned>(round + 1))) {
-      internal::v1::PassedRequest request;
+      internal::v1::ForwardedRequest request;
       request.mutable_mark_deciding()->set_keyspace_id(primary.keyspace_id());
       sender_->TellMetaLeader(std::move(request));
     }
@@ -247,7 +247,7 @@ Coroutine<WriteAnswer> TransactionCoordinator::Try(Call* call, uint64_t term) {
   }
   deciding_.insert(attempt.id.number());
   const absl::Status prepared =
-      co_await ForEachIndex(parts.size() - 1, StepSender::kParallelMax,
+      co_await ForEachIndex(parts.size() - 1, PartitionClient::kParallelMax,
                             [&](size_t i) { return Prepare(&attempt, i + 1); });
   absl::StatusOr<WriteAnswer> answer = absl::UnknownError("");
   if (prepared.ok() || attempt.refused) {
@@ -272,7 +272,7 @@ Coroutine<WriteAnswer> TransactionCoordinator::Try(Call* call, uint64_t term) {
   }
   if (!writers.empty()) {
     // The answer waits, because stale reads and watches promise to show acknowledged writes.
-    CO_TRY(ForEachIndex(writers.size(), StepSender::kParallelMax, [&](size_t i) {
+    CO_TRY(ForEachIndex(writers.size(), PartitionClient::kParallelMax, [&](size_t i) {
       return Resolve(call, attempt.id, &parts[writers[i]], &answer->result);
     }));
     finished_.Add(attempt.id);
@@ -285,7 +285,7 @@ Coroutine<WriteAnswer> TransactionCoordinator::Try(Call* call, uint64_t term) {
 Coroutine<> TransactionCoordinator::Prepare(Attempt* attempt, size_t part) {
   const TransactionPlan::Part& own = attempt->call->plan.parts[part];
   internal::v1::Command command =
-      StepSender::CommandOf(TransactionCommand::KIND_PREPARE, attempt->id);
+      PartitionClient::CommandOf(TransactionCommand::KIND_PREPARE, attempt->id);
   command.mutable_transaction()->set_began_us(attempt->call->began_us);
   *command.mutable_batch() = own.batch;
   auto result = co_await sender_->Send(own.group, std::move(command), attempt->call->deadline);
@@ -319,7 +319,7 @@ Coroutine<WriteAnswer> TransactionCoordinator::Commit(Attempt* attempt) {
     co_return absl::CancelledError("the client was told that it is not done");
   }
   internal::v1::Command command =
-      StepSender::CommandOf(TransactionCommand::KIND_COMMIT, attempt->id);
+      PartitionClient::CommandOf(TransactionCommand::KIND_COMMIT, attempt->id);
   if (call.plan.request_id) {
     *command.mutable_request_id() = *call.plan.request_id;
   }

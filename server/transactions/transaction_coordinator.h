@@ -9,7 +9,7 @@
 #include "server/runtime/metrics.h"
 #include "server/service/transaction_plan.h"
 #include "server/transactions/finished_attempts.h"
-#include "server/transactions/step_sender.h"
+#include "server/transactions/partition_client.h"
 #include "server/transactions/transaction_queue.h"
 
 namespace quorate {
@@ -22,7 +22,7 @@ namespace quorate {
 class TransactionCoordinator final : public TransactionRunner {
  public:
   // `nonce` must differ at each start. The pointers must outlive it.
-  TransactionCoordinator(StepSender* sender, MetricsRegistry* metrics, uint64_t nonce);
+  TransactionCoordinator(PartitionClient* sender, MetricsRegistry* metrics, uint64_t nonce);
 
   void Run(TransactionPlan plan, MonotonicTime deadline, Callback<WriteAnswer> done) override;
 
@@ -56,7 +56,7 @@ class TransactionCoordinator final : public TransactionRunner {
   [[nodiscard]] uint64_t BeganUs(const TransactionPlan& plan);
   [[nodiscard]] MonotonicTime AfterBackoff(int round);
 
-  StepSender* const sender_;
+  PartitionClient* const sender_;
   Counter& commits_;
   Counter& refusals_;
   Counter& failures_;

@@ -6,7 +6,7 @@ namespace quorate {
 
 using internal::v1::TransactionCommand;
 
-TransactionRecovery::TransactionRecovery(StepSender* sender, MetricsRegistry* metrics)
+TransactionRecovery::TransactionRecovery(PartitionClient* sender, MetricsRegistry* metrics)
     : sender_(sender),
       unfinished_(metrics->GetGauge(
           {.name = "quorate_transactions_unfinished",
@@ -81,7 +81,7 @@ Coroutine<> TransactionRecovery::Finish(GroupId group, TransactionCommand record
   TransactionKind end = TransactionCommand::KIND_RELEASE;
   if (record.kind() == TransactionCommand::KIND_COMMIT) {
     CO_TRY(ForEachIndex(
-        static_cast<size_t>(record.writers_size()), StepSender::kParallelMax, [&](size_t i) {
+        static_cast<size_t>(record.writers_size()), PartitionClient::kParallelMax, [&](size_t i) {
           return sender_->Finish(GroupId(record.writers(static_cast<int>(i))),
                                  TransactionCommand::KIND_RESOLVE, record.attempt());
         }));
@@ -89,7 +89,7 @@ Coroutine<> TransactionRecovery::Finish(GroupId group, TransactionCommand record
     CO_ASSIGN(
         const internal::v1::AppliedResult primary,
         sender_->Tell(GroupId(record.attempt().primary_group()), TransactionCommand::KIND_INQUIRE,
-                      record.attempt(), sender_->Now() + StepSender::kTimeout));
+                      record.attempt(), sender_->Now() + PartitionClient::kTimeout));
     end = primary.existed() ? TransactionCommand::KIND_RESOLVE : end;
   }
   co_return co_await sender_->Finish(group, end, record.attempt());

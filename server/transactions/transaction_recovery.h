@@ -10,7 +10,7 @@
 
 #include "internal/v1/peer.pb.h"
 #include "server/runtime/metrics.h"
-#include "server/transactions/step_sender.h"
+#include "server/transactions/partition_client.h"
 
 namespace quorate {
 
@@ -25,7 +25,7 @@ class TransactionRecovery {
   static constexpr Duration kStuckAfter = std::chrono::seconds(5);
 
   // The pointers must outlive it.
-  TransactionRecovery(StepSender* sender, MetricsRegistry* metrics);
+  TransactionRecovery(PartitionClient* sender, MetricsRegistry* metrics);
 
   // Starts finishing the records that are old enough, and returns those that are stuck.
   [[nodiscard]] internal::v1::StuckTransactions Poll();
@@ -44,7 +44,7 @@ class TransactionRecovery {
   Coroutine<> Try(Key key, internal::v1::TransactionCommand record);
   Coroutine<> Finish(GroupId group, internal::v1::TransactionCommand record);
 
-  StepSender* const sender_;
+  PartitionClient* const sender_;
   Gauge& unfinished_;
   Gauge& oldest_lock_;
   Counter& recovered_;

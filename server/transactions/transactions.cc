@@ -7,8 +7,8 @@
 namespace quorate {
 namespace {
 
-using internal::v1::PassedAnswer;
-using internal::v1::PassedRequest;
+using internal::v1::ForwardedRequest;
+using internal::v1::ForwardedResponse;
 
 constexpr Duration kTransactionPollInterval = std::chrono::milliseconds(250);
 // A leader repeats its report at each poll.
@@ -27,7 +27,7 @@ void Transactions::Start() {
   const ForwardingContext::Parts& parts = sender_.parts();
   const MonotonicTime now = sender_.Now();
   if (parts.view->Served().ok()) {
-    PassedRequest report;
+    ForwardedRequest report;
     *report.mutable_stuck() = recovery_.Poll();
     if (!report.stuck().partitions().empty()) {
       sender_.TellMetaLeader(std::move(report));
@@ -39,15 +39,15 @@ void Transactions::Start() {
   parts_.polls->PostAt(parts_.poll_clock->Now() + kTransactionPollInterval, [this] { Start(); });
 }
 
-void Transactions::Serve(const PassedRequest& request, MonotonicTime deadline,
-                         Callback<PassedAnswer> done) {
+void Transactions::Serve(const ForwardedRequest& request, MonotonicTime deadline,
+                         Callback<ForwardedResponse> done) {
   Executor& control = *sender_.parts().control;
   if (request.has_mark_deciding()) {
     internal::v1::ClusterCommand command;
     *command.mutable_mark_deciding() = request.mark_deciding();
     parts_.meta->Propose(std::move(command), deadline,
                          [](const absl::Status& /*seen in the state*/) {});
-    done(PassedAnswer());
+    done(ForwardedResponse());
     return;
   }
   if (request.has_stuck()) {
@@ -56,7 +56,7 @@ void Transactions::Serve(const PassedRequest& request, MonotonicTime deadline,
         reports_[partition.group_id()] = {.stuck = partition, .heard = sender_.Now()};
       }
     });
-    done(PassedAnswer());
+    done(ForwardedResponse());
     return;
   }
   if (request.step().command().transaction().kind() !=
@@ -78,14 +78,14 @@ void Transactions::Serve(const PassedRequest& request, MonotonicTime deadline,
 }
 
 void Transactions::Log(const internal::v1::TransactionStep& step, MonotonicTime deadline,
-                       Callback<PassedAnswer> done) {
+                       Callback<ForwardedResponse> done) {
   sender_.host().Write(GroupId(step.group_id()), step.command(), {.deadline = deadline},
                        [done = std::move(done)](absl::StatusOr<WriteAnswer> written) mutable {
                          if (!written.ok()) {
                            done(written.status());
                            return;
                          }
-                         PassedAnswer answer;
+                         ForwardedResponse answer;
                          *answer.mutable_step() = std::move(written->result);
                          done(std::move(answer));
                        });

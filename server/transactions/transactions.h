@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "server/transactions/keyspace_eraser.h"
-#include "server/transactions/step_sender.h"
+#include "server/transactions/partition_client.h"
 #include "server/transactions/transaction_coordinator.h"
 #include "server/transactions/transaction_recovery.h"
 
@@ -36,10 +36,10 @@ class Transactions final : public NodeRequestServer {
   // Polls until the loop stops.
   void Start();
 
-  [[nodiscard]] StepSender* sender() { return &sender_; }
+  [[nodiscard]] PartitionClient* sender() { return &sender_; }
   [[nodiscard]] TransactionRunner* runner() { return &coordinator_; }
-  void Serve(const internal::v1::PassedRequest& request, MonotonicTime deadline,
-             Callback<internal::v1::PassedAnswer> done) override;
+  void Serve(const internal::v1::ForwardedRequest& request, MonotonicTime deadline,
+             Callback<internal::v1::ForwardedResponse> done) override;
   // On the meta leader, returns the cluster's stuck transactions and unfinished drops.
   [[nodiscard]] std::vector<kv::v1::Task> Tasks() const;
 
@@ -50,10 +50,10 @@ class Transactions final : public NodeRequestServer {
   };
 
   void Log(const internal::v1::TransactionStep& step, MonotonicTime deadline,
-           Callback<internal::v1::PassedAnswer> done);
+           Callback<internal::v1::ForwardedResponse> done);
 
   const Parts parts_;
-  StepSender sender_;
+  PartitionClient sender_;
   TransactionCoordinator coordinator_;
   TransactionRecovery recovery_;
   KeyspaceEraser eraser_;

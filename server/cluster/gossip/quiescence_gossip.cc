@@ -52,25 +52,25 @@ void QuiescenceGossip::OnHeartbeat(const internal::v1::Envelope& envelope) {
     return;
   }
   internal::v1::Envelope question;
-  Fill(host_->ListFollowedQuietly(sender), question.mutable_quiet_question()->mutable_groups());
+  Fill(host_->ListFollowedQuietly(sender), question.mutable_quiet_request()->mutable_groups());
   messenger_->Send(sender, std::move(question));
 }
 
-void QuiescenceGossip::OnQuestion(const internal::v1::Envelope& envelope) const {
+void QuiescenceGossip::OnRequest(const internal::v1::Envelope& envelope) const {
   const NodeId sender(envelope.from_node());
   const std::vector<QuietGroup> denied =
-      host_->NotLedFor(sender, Read(envelope.quiet_question().groups()));
+      host_->NotLedFor(sender, Read(envelope.quiet_request().groups()));
   if (denied.empty()) {
     return;
   }
   internal::v1::Envelope answer;
-  Fill(denied, answer.mutable_quiet_answer()->mutable_groups());
+  Fill(denied, answer.mutable_quiet_response()->mutable_groups());
   messenger_->Send(sender, std::move(answer));
 }
 
 // If such a group does have a leader, the woken follower will hear from it.
 void QuiescenceGossip::OnAnswer(const internal::v1::Envelope& envelope) const {
-  host_->SuspectLeadersOf(Read(envelope.quiet_answer().groups()));
+  host_->SuspectLeadersOf(Read(envelope.quiet_response().groups()));
 }
 
 }  // namespace quorate

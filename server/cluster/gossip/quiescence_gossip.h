@@ -29,7 +29,7 @@ class QuiescenceGossip {
   void Stop() { stopped_ = true; }
 
   void OnHeartbeat(const internal::v1::Envelope& envelope);
-  void OnQuestion(const internal::v1::Envelope& envelope) const;
+  void OnRequest(const internal::v1::Envelope& envelope) const;
   void OnAnswer(const internal::v1::Envelope& envelope) const;
 
  private:

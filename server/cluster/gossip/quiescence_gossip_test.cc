@@ -22,15 +22,15 @@ TEST(QuietTalkTest, WhoSaysTwiceThatItLeadsMoreIsAskedWhichAndWhatIsNotLedIsDeni
   talk.OnHeartbeat(heartbeat);
   auto sent = node.network.Take();
   ASSERT_EQ(sent.size(), 1u);
-  EXPECT_TRUE(sent[0].envelope.has_quiet_question());
+  EXPECT_TRUE(sent[0].envelope.has_quiet_request());
 
   internal::v1::Envelope question = fakes::TestNode::From(2);
-  question.mutable_quiet_question()->add_groups()->set_group_id(9);
-  talk.OnQuestion(question);
+  question.mutable_quiet_request()->add_groups()->set_group_id(9);
+  talk.OnRequest(question);
   sent = node.network.Take();
   ASSERT_EQ(sent.size(), 1u);
-  ASSERT_EQ(sent[0].envelope.quiet_answer().groups_size(), 1);
-  EXPECT_EQ(sent[0].envelope.quiet_answer().groups(0).group_id(), 9u);
+  ASSERT_EQ(sent[0].envelope.quiet_response().groups_size(), 1);
+  EXPECT_EQ(sent[0].envelope.quiet_response().groups(0).group_id(), 9u);
 }
 
 }  // namespace

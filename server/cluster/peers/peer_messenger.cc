@@ -56,8 +56,8 @@ PeerConnection ConnectionFor(const Envelope& envelope) {
     case Envelope::kOwnerAnswer:
     case Envelope::kChangesRequest:
     case Envelope::kChangesResponse:
-    case Envelope::kPassedRequest:
-    case Envelope::kPassedAnswer:
+    case Envelope::kForwardedRequest:
+    case Envelope::kForwardedResponse:
     case Envelope::kNotesRequest:  // their round trips stand for those of reads
     case Envelope::kNotesResponse:
       return PeerConnection::kBulk;
@@ -74,8 +74,8 @@ EnvelopeReceiver* ReceiverOf(const Envelope& envelope, const PeerMessenger::Rece
     case Envelope::kOwnerRequest:
     case Envelope::kOwnerAnswer:
       return receivers.owners;
-    case Envelope::kReadIndexQuestion:
-    case Envelope::kReadIndexAnswer:
+    case Envelope::kReadIndexRequest:
+    case Envelope::kReadIndexResponse:
       return receivers.read_indexes;
     case Envelope::kPolicyReport:
       return envelope.policy_report().purge_floor() == 0 ? receivers.policies : receivers.purges;
@@ -84,8 +84,8 @@ EnvelopeReceiver* ReceiverOf(const Envelope& envelope, const PeerMessenger::Rece
     case Envelope::kChangesRequest:
     case Envelope::kChangesResponse:
       return receivers.changes;
-    case Envelope::kPassedRequest:
-    case Envelope::kPassedAnswer:
+    case Envelope::kForwardedRequest:
+    case Envelope::kForwardedResponse:
       return receivers.requests;
     case Envelope::kNotesRequest:
     case Envelope::kNotesResponse:
@@ -344,7 +344,7 @@ bool PeerMessenger::Admit(Envelope& envelope) {
   // A rolled-back node is ignored, but must learn of its rollback: a peer that remembers nothing
   // about it would accept its messages.
   if (absl::IsAborted(admitted) &&
-      envelope.control_case() == internal::v1::Envelope::kStartQuestion) {
+      envelope.control_case() == internal::v1::Envelope::kStartRequest) {
     envelope.clear_raft();
     return true;
   }

@@ -56,7 +56,7 @@ class PeerMessenger : public ReplicaTransport {
     EnvelopeReceiver* pages;
     // OwnerRequest and OwnerAnswer.
     EnvelopeReceiver* owners;
-    // ReadIndexQuestion and ReadIndexAnswer.
+    // ReadIndexRequest and ReadIndexResponse.
     EnvelopeReceiver* read_indexes;
     // PolicyReport without a purge floor.
     EnvelopeReceiver* policies;
@@ -66,7 +66,7 @@ class PeerMessenger : public ReplicaTransport {
     EnvelopeReceiver* checks;
     // ChangesRequest and ChangesResponse.
     EnvelopeReceiver* changes;
-    // PassedRequest and PassedAnswer.
+    // ForwardedRequest and ForwardedResponse.
     EnvelopeReceiver* requests;
     // All other control messages.
     EnvelopeReceiver* control;

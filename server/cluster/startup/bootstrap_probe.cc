@@ -109,7 +109,7 @@ void BootstrapProbe::Probe(uint64_t round) {
     }
     if (!question.answered) {
       Envelope envelope;
-      envelope.mutable_probe_request()->set_question(question.number);
+      envelope.mutable_probe_request()->set_rpc_id(question.number);
       messenger_->SendTo(question.address, std::move(envelope));
     }
   }
@@ -142,14 +142,14 @@ void BootstrapProbe::OnProbeRequest(const Envelope& envelope) {
                                envelope.from_address())));
   }
   Envelope answer;
-  answer.mutable_probe_response()->set_question(envelope.probe_request().question());
+  answer.mutable_probe_response()->set_rpc_id(envelope.probe_request().rpc_id());
   answer.mutable_probe_response()->set_initialising(probing());
   messenger_->Reply(envelope, std::move(answer));
 }
 
 void BootstrapProbe::OnProbeResponse(const Envelope& envelope) {
   const auto asked = std::find_if(targets_.begin(), targets_.end(), [&](const Target& each) {
-    return each.number == envelope.probe_response().question();
+    return each.number == envelope.probe_response().rpc_id();
   });
   if (!probing() || asked == targets_.end()) {
     return;

@@ -47,7 +47,7 @@ class FounderTest : public ::testing::Test {
     answer.set_from_address(address);
     answer.set_disk_id(address);
     answer.set_cluster_id(other.member ? fakes::ClusterId() : "");
-    answer.mutable_probe_response()->set_question(question.probe_request().question());
+    answer.mutable_probe_response()->set_rpc_id(question.probe_request().rpc_id());
     answer.mutable_probe_response()->set_initialising(other.initialising);
     bootstrap_probe_.OnProbeResponse(answer);
   }

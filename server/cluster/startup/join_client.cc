@@ -14,7 +14,7 @@ using internal::v1::Envelope;
 Envelope JoinClient::Request() const {
   Envelope envelope;
   // The nonce: an answer to an earlier start of this node is recognised.
-  envelope.mutable_join_request()->set_question(parts_.own->identity().nonce);
+  envelope.mutable_join_request()->set_rpc_id(parts_.own->identity().nonce);
   *envelope.mutable_join_request()->mutable_node() = parts_.own->Announcement();
   return envelope;
 }
@@ -60,7 +60,7 @@ void JoinClient::Announce(const ClusterView& view, const std::set<std::string>& 
 
 bool JoinClient::OnResponse(const Envelope& envelope, bool free) {
   const internal::v1::JoinResponse& response = envelope.join_response();
-  if (response.question() != parts_.own->identity().nonce) {
+  if (response.rpc_id() != parts_.own->identity().nonce) {
     return false;
   }
   if (!response.refused().empty()) {

@@ -11,7 +11,7 @@ class JoiningTest : public ::testing::Test {
   // An answer to what this node asked in its present life.
   static internal::v1::Envelope Answer() {
     internal::v1::Envelope answer = fakes::TestNode::From(1);
-    answer.mutable_join_response()->set_question(30);
+    answer.mutable_join_response()->set_rpc_id(30);
     return answer;
   }
 
@@ -38,7 +38,7 @@ TEST_F(JoiningTest, OnlyAFreeNodeIsLetInAndOnlyByWhatItAskedInThisLife) {
   let_in.mutable_join_response()->set_node_id(4);
   EXPECT_TRUE(join_client_.OnResponse(let_in, /*free=*/true));
   EXPECT_FALSE(join_client_.OnResponse(let_in, /*free=*/false)) << "it is about to found a cluster";
-  let_in.mutable_join_response()->set_question(29);
+  let_in.mutable_join_response()->set_rpc_id(29);
   EXPECT_FALSE(join_client_.OnResponse(let_in, /*free=*/true));
 }
 

@@ -12,7 +12,7 @@ namespace {
 
 internal::v1::Envelope AnswerTo(const internal::v1::Envelope& request) {
   internal::v1::Envelope answer;
-  answer.mutable_join_response()->set_question(request.join_request().question());
+  answer.mutable_join_response()->set_rpc_id(request.join_request().rpc_id());
   return answer;
 }
 

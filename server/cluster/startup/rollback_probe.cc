@@ -20,22 +20,22 @@ void RollbackProbe::AskNode(NodeId node_id) const {
   if (parts_.own->identity().boot != kFirstBoot && node_id != parts_.own->id() &&
       !answered_.contains(node_id)) {
     internal::v1::Envelope envelope;
-    envelope.mutable_start_question();
+    envelope.mutable_start_request();
     parts_.messenger->Send(node_id, std::move(envelope));
   }
 }
 
-void RollbackProbe::OnQuestion(const internal::v1::Envelope& envelope,
-                               const ClusterView* view) const {
+void RollbackProbe::OnRequest(const internal::v1::Envelope& envelope,
+                              const ClusterView* view) const {
   if (view == nullptr) {
     return;  // asked again
   }
   const NodeId sender(envelope.from_node());
   internal::v1::Envelope answer;
-  answer.mutable_start_answer()->set_boot(envelope.boot());
-  answer.mutable_start_answer()->set_batch(
+  answer.mutable_start_response()->set_boot(envelope.boot());
+  answer.mutable_start_response()->set_batch(
       parts_.addresses->EarlierBatch(sender, envelope.boot(), envelope.nonce()));
-  answer.mutable_start_answer()->set_next_incarnation(view->state().next_incarnation());
+  answer.mutable_start_response()->set_next_incarnation(view->state().next_incarnation());
   parts_.messenger->Reply(envelope, std::move(answer));
   // It may not have been there when this node asked.
   AskNode(sender);
@@ -43,7 +43,7 @@ void RollbackProbe::OnQuestion(const internal::v1::Envelope& envelope,
 
 void RollbackProbe::OnAnswer(const internal::v1::Envelope& envelope) {
   const NodeId sender(envelope.from_node());
-  const internal::v1::StartAnswer& answer = envelope.start_answer();
+  const internal::v1::StartResponse& answer = envelope.start_response();
   if (answer.boot() == parts_.own->identity().boot && answered_.insert(sender).second) {
     parts_.host->OnRemembered({.node = sender,
                                .batch = answer.batch(),

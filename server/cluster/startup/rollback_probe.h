@@ -31,7 +31,7 @@ class RollbackProbe {
   // Asks the peers that have not replied yet.
   void Ask(const ClusterView& view) const;
   // `view` may be null.
-  void OnQuestion(const internal::v1::Envelope& envelope, const ClusterView* view) const;
+  void OnRequest(const internal::v1::Envelope& envelope, const ClusterView* view) const;
   void OnAnswer(const internal::v1::Envelope& envelope);
 
  private:

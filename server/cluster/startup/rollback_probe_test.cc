@@ -19,11 +19,11 @@ TEST(StartQuestionsTest, EachNodeIsAskedUntilItHasAnsweredThisLife) {
   };
   EXPECT_EQ(asked(), 2u);
   internal::v1::Envelope answer = fakes::TestNode::From(3);
-  answer.mutable_start_answer()->set_boot(2);
+  answer.mutable_start_response()->set_boot(2);
   questions.OnAnswer(answer);
   EXPECT_EQ(asked(), 2u) << "that was an answer to an earlier life";
-  answer.mutable_start_answer()->set_boot(3);
-  answer.mutable_start_answer()->set_batch(70);
+  answer.mutable_start_response()->set_boot(3);
+  answer.mutable_start_response()->set_batch(70);
   questions.OnAnswer(answer);
   questions.OnAnswer(answer);
   EXPECT_EQ(asked(), 1u);

@@ -4,8 +4,8 @@
 #include <memory>
 
 #include "common/random.h"
-#include "server/jobs/backup/keep_timers.h"
 #include "server/jobs/backup/record_reads.h"
+#include "server/jobs/backup/retention_timers.h"
 #include "server/service/admin_interface.h"
 #include "server/service/admission_window.h"
 
@@ -19,7 +19,7 @@ class Backups {
  public:
   // The pointers must outlive it.
   struct Parts {
-    StepSender* sender;
+    PartitionClient* sender;
     Executor* polls;  // the control loop itself, whose timers are not calls' deadlines
     const Clock* poll_clock;
     Coordinator* quorum;
@@ -57,10 +57,10 @@ class Backups {
                                                MonotonicTime deadline);
 
   const Parts parts_;
-  StepSender* const sender_;
+  PartitionClient* const sender_;
   SeededRandom random_;
   RecordReads reads_;
-  KeepTimers timers_;
+  RetentionTimers timers_;
   CoroutineScope scope_;
 };
 

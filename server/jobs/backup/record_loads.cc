@@ -104,7 +104,7 @@ Command MergesOf(const QuorumPartition& partition, WallMicros now_us, LoadRecord
 }
 
 // Lowers `loaded` to what the owner has.
-Coroutine<> LoadOwner(StepSender* sender, QuorumPartition::Owner owner, const Command* command,
+Coroutine<> LoadOwner(PartitionClient* sender, QuorumPartition::Owner owner, const Command* command,
                       MonotonicTime deadline, uint64_t* loaded) {
   const auto answer = co_await sender->SendToOwner(owner.node, owner.replica, *command, deadline);
   if (!answer.ok() || answer->fenced()) {
@@ -119,7 +119,7 @@ Coroutine<> LoadOwner(StepSender* sender, QuorumPartition::Owner owner, const Co
 
 }  // namespace
 
-Coroutine<kv::v1::LoadRecordsResponse> LoadRecords(StepSender* sender, SharedView view,
+Coroutine<kv::v1::LoadRecordsResponse> LoadRecords(PartitionClient* sender, SharedView view,
                                                    GroupPlace place, LoadRecordsRequest request,
                                                    MonotonicTime deadline) {
   const WallMicros now_us = sender->parts().clock->WallNow();

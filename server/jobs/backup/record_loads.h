@@ -2,7 +2,7 @@
 #define SERVER_JOBS_BACKUP_RECORD_LOADS_H_
 
 #include "kv/v1/admin.pb.h"
-#include "server/transactions/step_sender.h"
+#include "server/transactions/partition_client.h"
 
 namespace quorate {
 
@@ -10,7 +10,7 @@ namespace quorate {
 // quorum partition every owner must store them, so that any read finds them later.
 //
 // It runs on the control loop. `sender` must outlive it, and `place` points into `view`.
-Coroutine<kv::v1::LoadRecordsResponse> LoadRecords(StepSender* sender, SharedView view,
+Coroutine<kv::v1::LoadRecordsResponse> LoadRecords(PartitionClient* sender, SharedView view,
                                                    GroupPlace place,
                                                    kv::v1::LoadRecordsRequest request,
                                                    MonotonicTime deadline);

@@ -16,8 +16,8 @@
 namespace quorate {
 namespace {
 
-using internal::v1::PassedAnswer;
-using internal::v1::PassedRequest;
+using internal::v1::ForwardedRequest;
+using internal::v1::ForwardedResponse;
 using internal::v1::ReplicaRecordsRequest;
 using kv::v1::ReadRecordsRequest;
 using kv::v1::RecordPage;
@@ -82,7 +82,7 @@ Coroutine<RecordPage> RecordReads::ReadReplicas(GroupPlace place, ReplicaRecords
   std::rotate(replicas.begin(),
               std::ranges::find(replicas, first.value(), &kv::v1::ReplicaRef::node_id),
               replicas.end());
-  PassedRequest passed;
+  ForwardedRequest passed;
   *passed.mutable_records() = request;
   passed.mutable_records()->set_era(EraOf(*place.keyspace, *place.placement));
   passed.mutable_records()->set_needs_load(NeedsLoad(*place.keyspace, *place.placement));
@@ -144,8 +144,8 @@ Coroutine<RecordPage> RecordReads::ReadOwners(QuorumPartition partition, ReadRec
   co_return page;
 }
 
-void RecordReads::Serve(const PassedRequest& request, MonotonicTime /*deadline*/,
-                        Callback<PassedAnswer> done) {
+void RecordReads::Serve(const ForwardedRequest& request, MonotonicTime /*deadline*/,
+                        Callback<ForwardedResponse> done) {
   // Its replicas have stopped, and would be taken for idle ones.
   if (const absl::Status health = sender_->host().StoreHealth(); !health.ok()) {
     done(MakeError(kv::v1::REASON_STORE_POISONED, kv::v1::OUTCOME_NOT_DONE,
@@ -164,7 +164,7 @@ void RecordReads::Serve(const PassedRequest& request, MonotonicTime /*deadline*/
       [this, reading, read = request.records(), done = std::move(done)]() mutable {
         auto page = ReadReplicaRecords(*data_, read);
         --*reading;
-        PassedAnswer answer;
+        ForwardedResponse answer;
         if (page.ok()) {
           answer.mutable_records()->Swap(&*page);
         }

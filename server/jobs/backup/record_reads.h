@@ -6,7 +6,7 @@
 #include "kv/v1/admin.pb.h"
 #include "server/quorum/coordinator.h"
 #include "server/storage/data_store.h"
-#include "server/transactions/step_sender.h"
+#include "server/transactions/partition_client.h"
 
 namespace quorate {
 
@@ -20,7 +20,7 @@ class RecordReads final : public NodeRequestServer {
   static constexpr size_t kCopyReadsMax = 64;
 
   // The pointers must outlive it, and `data` the replica host.
-  RecordReads(StepSender* sender, Coordinator* quorum, const DataStore* data)
+  RecordReads(PartitionClient* sender, Coordinator* quorum, const DataStore* data)
       : sender_(sender), quorum_(quorum), data_(data) {}
 
   // `place` points into `view`.
@@ -31,8 +31,8 @@ class RecordReads final : public NodeRequestServer {
                                              internal::v1::ReplicaRecordsRequest request,
                                              MonotonicTime deadline, bool has_probed = false);
   // Reads a local replica for another node's Read, or this one's.
-  void Serve(const internal::v1::PassedRequest& request, MonotonicTime deadline,
-             Callback<internal::v1::PassedAnswer> done) override;
+  void Serve(const internal::v1::ForwardedRequest& request, MonotonicTime deadline,
+             Callback<internal::v1::ForwardedResponse> done) override;
 
  private:
   // Leaves most readers to gets, and limits the memory of pages.
@@ -42,7 +42,7 @@ class RecordReads final : public NodeRequestServer {
                                            kv::v1::ReadRecordsRequest request,
                                            MonotonicTime deadline);
 
-  StepSender* const sender_;
+  PartitionClient* const sender_;
   Coordinator* const quorum_;
   const DataStore* const data_;
   std::atomic<size_t> backup_reads_{0};

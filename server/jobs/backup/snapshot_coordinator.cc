@@ -24,7 +24,7 @@ constexpr size_t kSlowestNamed = 3;
 
 }  // namespace
 
-SnapshotCoordinator::SnapshotCoordinator(StepSender* sender, Random* random,
+SnapshotCoordinator::SnapshotCoordinator(PartitionClient* sender, Random* random,
                                          const std::vector<GroupId>& groups)
     : sender_(sender), random_(random) {
   for (const GroupId group : groups) {

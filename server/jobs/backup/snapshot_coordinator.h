@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "server/transactions/step_sender.h"
+#include "server/transactions/partition_client.h"
 
 namespace quorate {
 
@@ -18,7 +18,7 @@ class SnapshotCoordinator {
   static constexpr int kAttemptsMax = 5;
 
   // The pointers must outlive it.
-  SnapshotCoordinator(StepSender* sender, Random* random, const std::vector<GroupId>& groups);
+  SnapshotCoordinator(PartitionClient* sender, Random* random, const std::vector<GroupId>& groups);
 
   // Returns an error, having paused nothing, if a partition has no leader. Otherwise returns an
   // empty string on success, or why the last attempt failed.
@@ -49,7 +49,7 @@ class SnapshotCoordinator {
   [[nodiscard]] absl::Status CheckUnchanged() const;
   [[nodiscard]] std::string SlowestText() const;
 
-  StepSender* const sender_;
+  PartitionClient* const sender_;
   Random* const random_;
   std::vector<Partition> partitions_;
 };

@@ -24,7 +24,7 @@ class CopyJob {
  public:
   // These must outlive it.
   struct Parts {
-    StepSender* sender;
+    PartitionClient* sender;
     RecordReads* reads;
     const Membership* membership;
     const Liveness* liveness;
@@ -112,7 +112,7 @@ class CopyJob {
                                                               const Answers& fences) const;
 
   const Parts parts_;
-  StepSender* const sender_;
+  PartitionClient* const sender_;
   const uint64_t keyspace_id_;
   const uint64_t target_id_;  // when it was started; may be 0
   uint64_t round_ = 0;

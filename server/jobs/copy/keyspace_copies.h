@@ -18,7 +18,7 @@ class KeyspaceCopies {
  public:
   // The pointers must outlive it.
   struct Parts {
-    StepSender* sender;
+    PartitionClient* sender;
     RecordReads* reads;
     const Membership* membership;
     const Liveness* liveness;

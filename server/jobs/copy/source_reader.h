@@ -26,7 +26,7 @@ class SourceReader {
  public:
   // These must outlive it.
   struct Parts {
-    StepSender* sender;
+    PartitionClient* sender;
     RecordReads* reads;
   };
   using Answers = std::map<GroupId, internal::v1::AppliedResult>;

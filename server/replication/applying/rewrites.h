@@ -17,7 +17,7 @@
 
 namespace quorate {
 
-// A larger rewrite counts as a new value.
+// A larger rewrite counts as a new value, unless it may renew a lock.
 inline constexpr size_t kSmallRewriteBytes = 1024;
 
 [[nodiscard]] inline bool MayRenewLock(const internal::v1::Command& command) {

@@ -36,7 +36,7 @@ Use UseOf(const WriteRequest& write) {
     return Use::kValue;
   }
   if (!StoresValue(command)) {
-    return touches || write.rewritten_bytes > 0 ? Use::kSmallTouch : Use::kDeletion;
+    return touches || write.rewritten_bytes > 0 ? Use::kRenewal : Use::kDeletion;
   }
   return command.has_load() || command.has_copy() || command.merges().loaded() != 0 ? Use::kCopy
                                                                                     : Use::kValue;
@@ -48,8 +48,8 @@ DiskNeed NeedOf(const WriteRequest& write, Use use, const ReplicaSpec& spec) {
   const size_t touched_max = MayRenewLock(write.command()) ? kRenewedBytesMax : kSmallRewriteBytes;
   if (use == Use::kCopy) {
     need.stops_at = DiskLevel::kLow;
-  } else if (use == Use::kSmallTouch) {
-    need.touches = TouchRoom::kSmallOnly;
+  } else if (use == Use::kRenewal) {
+    need.touches = TouchRoom::kRenewalsOnly;
   } else if (use == Use::kValue && !StoresValue(write.command()) &&
              write.rewritten_bytes <= touched_max) {
     need.touches = TouchRoom::kAny;

@@ -73,8 +73,8 @@ class BodyEncoder {
     to->set_commit(body.commit.value());
     to->set_round(body.round);
     to->set_quiet(body.quiet);
-    to->set_cure_life(body.cure.life);
-    to->set_cure_index(body.cure.index.value());
+    to->set_recovered_power_loss(body.cure.life);
+    to->set_recovery_index(body.cure.index.value());
   }
   void operator()(const raft::HeartbeatResponse& body) {
     auto* to = out_->mutable_heartbeat_response();
@@ -173,8 +173,8 @@ absl::StatusOr<raft::MessageBody> DecodeBody(wire::RaftMessage& from) {
           .commit = LogIndex(from.heartbeat_request().commit()),
           .round = from.heartbeat_request().round(),
           .quiet = from.heartbeat_request().quiet(),
-          .cure = {.life = from.heartbeat_request().cure_life(),
-                   .index = LogIndex(from.heartbeat_request().cure_index())}};
+          .cure = {.life = from.heartbeat_request().recovered_power_loss(),
+                   .index = LogIndex(from.heartbeat_request().recovery_index())}};
     case wire::RaftMessage::kHeartbeatResponse:
       return raft::HeartbeatResponse{.round = from.heartbeat_response().round(),
                                      .quiet = from.heartbeat_response().quiet()};
@@ -195,8 +195,8 @@ internal::v1::RaftMessage EncodeRaftMessage(GroupId group, const raft::Message& 
   out.set_to(message.to.value());
   out.set_term(message.term.value());
   std::visit(BodyEncoder(&out), message.body);
-  out.set_life(message.life);
-  out.set_cured(message.cured);
+  out.set_power_losses(message.life);
+  out.set_power_losses_recovered(message.cured);
   return out;
 }
 
@@ -210,8 +210,9 @@ absl::StatusOr<GroupMessage> DecodeRaftMessage(internal::v1::RaftMessage wire) {
   if (wire.term() == std::numeric_limits<uint64_t>::max()) {
     return Malformed("term has no successor");
   }
-  if (wire.cured() > wire.life()) {
-    return Malformed(fmt::format("cured of life {} in life {}", wire.cured(), wire.life()));
+  if (wire.power_losses_recovered() > wire.power_losses()) {
+    return Malformed(fmt::format("recovered from {} of {} power losses",
+                                 wire.power_losses_recovered(), wire.power_losses()));
   }
   auto body = DecodeBody(wire);
   if (!body.ok()) {
@@ -223,8 +224,8 @@ absl::StatusOr<GroupMessage> DecodeRaftMessage(internal::v1::RaftMessage wire) {
                   .to = ReplicaId(wire.to()),
                   .term = Term(wire.term()),
                   .body = *std::move(body),
-                  .life = wire.life(),
-                  .cured = wire.cured()},
+                  .life = wire.power_losses(),
+                  .cured = wire.power_losses_recovered()},
       .sampled = {wire.append_request().sampled().begin(), wire.append_request().sampled().end()}};
 }
 

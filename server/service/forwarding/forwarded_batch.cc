@@ -131,7 +131,7 @@ void ForwardedBatch::Step(const Shares& shares) {
 }
 
 void ForwardedBatch::Ask(NodeId node_id, Shares shares) {
-  internal::v1::PassedRequest forwarded = NewForwardedRequest(call_);
+  internal::v1::ForwardedRequest forwarded = NewForwardedRequest(call_);
   kv::v1::BatchRequest& part = *forwarded.mutable_batch();
   *part.mutable_header() = request_.header();
   for (const Share* share : shares) {
@@ -146,13 +146,13 @@ void ForwardedBatch::Ask(NodeId node_id, Shares shares) {
   }
   context_->parts().client->Ask(node_id, std::move(forwarded), call_.deadline,
                                 [self = shared_from_this(), node_id, shares = std::move(shares)](
-                                    absl::StatusOr<internal::v1::PassedAnswer> answer) {
+                                    absl::StatusOr<internal::v1::ForwardedResponse> answer) {
                                   self->OnAnswer(node_id, shares, std::move(answer));
                                 });
 }
 
 void ForwardedBatch::OnAnswer(NodeId node_id, const Shares& shares,
-                              absl::StatusOr<internal::v1::PassedAnswer> answer) {
+                              absl::StatusOr<internal::v1::ForwardedResponse> answer) {
   size_t asked = 0;
   for (const Share* share : shares) {
     asked += share->open.size();

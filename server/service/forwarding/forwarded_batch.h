@@ -48,7 +48,7 @@ class ForwardedBatch : public std::enable_shared_from_this<ForwardedBatch> {
   void Step(const Shares& shares);
   void Ask(NodeId node_id, Shares shares);
   void OnAnswer(NodeId node_id, const Shares& shares,
-                absl::StatusOr<internal::v1::PassedAnswer> answer);
+                absl::StatusOr<internal::v1::ForwardedResponse> answer);
   // Records one result per open position. Returns false if the share has finished.
   [[nodiscard]] bool Take(NodeId node_id, Share& share, std::vector<kv::v1::BatchResult> results);
   [[nodiscard]] bool Fits(size_t value_bytes);

@@ -26,33 +26,33 @@ std::optional<Destination> PrimaryOf(const ForwardingContext& context,
 }
 
 std::optional<Destination> DestinationOf(const ForwardingContext& context,
-                                         const internal::v1::PassedRequest& request) {
-  using internal::v1::PassedRequest;
+                                         const internal::v1::ForwardedRequest& request) {
+  using internal::v1::ForwardedRequest;
   const auto find = [&context](const auto& single) {
     return context.Find(single.header().keyspace(), single.key());
   };
   switch (request.request_case()) {
-    case PassedRequest::kGet:
+    case ForwardedRequest::kGet:
       return find(request.get());
-    case PassedRequest::kPut:
+    case ForwardedRequest::kPut:
       return find(request.put());
-    case PassedRequest::kDelete:
+    case ForwardedRequest::kDelete:
       return find(request.delete_());
-    case PassedRequest::kIncrement:
+    case ForwardedRequest::kIncrement:
       return find(request.increment());
-    case PassedRequest::kTouch:
+    case ForwardedRequest::kTouch:
       return find(request.touch());
-    case PassedRequest::kBatch:
+    case ForwardedRequest::kBatch:
       return context.Find(request.batch().header().keyspace(),
                           KeyOf(request.batch().operations(0)));
-    case PassedRequest::kTransact:
+    case ForwardedRequest::kTransact:
       return PrimaryOf(context, request.transact());
-    case PassedRequest::kStep:
+    case ForwardedRequest::kStep:
       return context.Find(GroupId(request.step().group_id()));
-    case PassedRequest::kStuck:
-    case PassedRequest::kMarkDeciding:
-    case PassedRequest::kRecords:
-    case PassedRequest::REQUEST_NOT_SET:
+    case ForwardedRequest::kStuck:
+    case ForwardedRequest::kMarkDeciding:
+    case ForwardedRequest::kRecords:
+    case ForwardedRequest::REQUEST_NOT_SET:
       break;
   }
   return std::nullopt;
@@ -61,8 +61,8 @@ std::optional<Destination> DestinationOf(const ForwardingContext& context,
 }  // namespace
 
 ForwardedCall::ForwardedCall(ForwardingContext* context, CallContext call,
-                             internal::v1::PassedRequest request,
-                             Callback<internal::v1::PassedAnswer> done)
+                             internal::v1::ForwardedRequest request,
+                             Callback<internal::v1::ForwardedResponse> done)
     : context_(context),
       call_(std::move(call)),
       request_(std::move(request)),
@@ -70,15 +70,16 @@ ForwardedCall::ForwardedCall(ForwardingContext* context, CallContext call,
       done_(std::move(done)) {}
 
 void ForwardedCall::Start(ForwardingContext* context, CallContext call,
-                          internal::v1::PassedRequest request, absl::Status refusal,
-                          Callback<internal::v1::PassedAnswer> done) {
+                          internal::v1::ForwardedRequest request, absl::Status refusal,
+                          Callback<internal::v1::ForwardedResponse> done) {
   const auto destination = DestinationOf(*context, request);
   if (!destination) {
     done(std::move(refusal));
     return;
   }
   // Where this node has no replica, it was not counted for the partition yet.
-  if (absl::Status reserved = WaitForPartition(call.ticket, destination->group()); !reserved.ok()) {
+  if (absl::Status reserved = ReservePartitionShare(call.ticket, destination->group());
+      !reserved.ok()) {
     done(std::move(reserved));
     return;
   }
@@ -89,8 +90,8 @@ void ForwardedCall::Start(ForwardingContext* context, CallContext call,
 }
 
 void ForwardedCall::StartRound(ForwardingContext* context, NodeId first,
-                               internal::v1::PassedRequest request, MonotonicTime deadline,
-                               Callback<internal::v1::PassedAnswer> done) {
+                               internal::v1::ForwardedRequest request, MonotonicTime deadline,
+                               Callback<internal::v1::ForwardedResponse> done) {
   CallContext call;
   call.deadline = deadline;
   const std::shared_ptr<ForwardedCall> forwarded(
@@ -121,7 +122,7 @@ void ForwardedCall::Step() {
 void ForwardedCall::Ask(NodeId node_id) {
   context_->parts().client->Ask(
       node_id, request_, call_.deadline,
-      [self = shared_from_this(), node_id](absl::StatusOr<internal::v1::PassedAnswer> answer) {
+      [self = shared_from_this(), node_id](absl::StatusOr<internal::v1::ForwardedResponse> answer) {
         if (!IsForAnotherNode(answer.status())) {
           self->done_(std::move(answer));
           return;

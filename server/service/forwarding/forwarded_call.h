@@ -21,26 +21,27 @@ class ForwardedCall : public std::enable_shared_from_this<ForwardedCall> {
   // `refusal` is the local error, and satisfies IsForAnotherNode. `done` runs once, by the
   // deadline.
   static void Start(ForwardingContext* context, CallContext call,
-                    internal::v1::PassedRequest request, absl::Status refusal,
-                    Callback<internal::v1::PassedAnswer> done);
+                    internal::v1::ForwardedRequest request, absl::Status refusal,
+                    Callback<internal::v1::ForwardedResponse> done);
   // For a node's own request. It asks `first`, if not zero, and then each replica once, this node's
   // too. It does not wait for an election.
   static void StartRound(ForwardingContext* context, NodeId first,
-                         internal::v1::PassedRequest request, MonotonicTime deadline,
-                         Callback<internal::v1::PassedAnswer> done);
+                         internal::v1::ForwardedRequest request, MonotonicTime deadline,
+                         Callback<internal::v1::ForwardedResponse> done);
 
  private:
-  ForwardedCall(ForwardingContext* context, CallContext call, internal::v1::PassedRequest request,
-                Callback<internal::v1::PassedAnswer> done);
+  ForwardedCall(ForwardingContext* context, CallContext call,
+                internal::v1::ForwardedRequest request,
+                Callback<internal::v1::ForwardedResponse> done);
 
   void Step();
   void Ask(NodeId node_id);
 
   ForwardingContext* const context_;
   const CallContext call_;
-  const internal::v1::PassedRequest request_;
+  const internal::v1::ForwardedRequest request_;
   LeaderSearch search_;
-  Callback<internal::v1::PassedAnswer> done_;
+  Callback<internal::v1::ForwardedResponse> done_;
 };
 
 }  // namespace quorate

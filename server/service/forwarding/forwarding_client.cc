@@ -9,7 +9,7 @@
 
 namespace quorate {
 
-bool Writes(const internal::v1::PassedRequest& request) {
+bool Writes(const internal::v1::ForwardedRequest& request) {
   if (request.has_transact()) {
     return PermissionForTransact(request.transact()) != Permission::kRead;
   }
@@ -18,8 +18,8 @@ bool Writes(const internal::v1::PassedRequest& request) {
                              : !request.has_get() && !request.has_records();
 }
 
-internal::v1::PassedRequest NewForwardedRequest(const CallContext& call) {
-  internal::v1::PassedRequest request;
+internal::v1::ForwardedRequest NewForwardedRequest(const CallContext& call) {
+  internal::v1::ForwardedRequest request;
   if (call.caller != nullptr) {
     *request.mutable_caller() = *call.caller;
   }
@@ -27,9 +27,9 @@ internal::v1::PassedRequest NewForwardedRequest(const CallContext& call) {
 }
 
 void ServeForwarded(KeyValueService* service, CallContext call,
-                    const internal::v1::PassedRequest& request,
-                    Callback<internal::v1::PassedAnswer> done) {
-  using internal::v1::PassedRequest;
+                    const internal::v1::ForwardedRequest& request,
+                    Callback<internal::v1::ForwardedResponse> done) {
+  using internal::v1::ForwardedRequest;
   if (request.has_caller()) {
     call.caller = std::make_shared<const internal::v1::Caller>(request.caller());
   }
@@ -40,31 +40,31 @@ void ServeForwarded(KeyValueService* service, CallContext call,
                       done(response.status());
                       return;
                     }
-                    internal::v1::PassedAnswer answer;
+                    internal::v1::ForwardedResponse answer;
                     *FieldFor<Request>(&answer) = *std::move(response);
                     done(std::move(answer));
                   });
   };
   switch (request.request_case()) {
-    case PassedRequest::kGet:
+    case ForwardedRequest::kGet:
       return serve(request.get());
-    case PassedRequest::kPut:
+    case ForwardedRequest::kPut:
       return serve(request.put());
-    case PassedRequest::kDelete:
+    case ForwardedRequest::kDelete:
       return serve(request.delete_());
-    case PassedRequest::kIncrement:
+    case ForwardedRequest::kIncrement:
       return serve(request.increment());
-    case PassedRequest::kTouch:
+    case ForwardedRequest::kTouch:
       return serve(request.touch());
-    case PassedRequest::kBatch:
+    case ForwardedRequest::kBatch:
       return serve(request.batch());
-    case PassedRequest::kTransact:
+    case ForwardedRequest::kTransact:
       return serve(request.transact());
-    case PassedRequest::kStep:
-    case PassedRequest::kStuck:
-    case PassedRequest::kMarkDeciding:
-    case PassedRequest::kRecords:
-    case PassedRequest::REQUEST_NOT_SET:
+    case ForwardedRequest::kStep:
+    case ForwardedRequest::kStuck:
+    case ForwardedRequest::kMarkDeciding:
+    case ForwardedRequest::kRecords:
+    case ForwardedRequest::REQUEST_NOT_SET:
       break;
   }
   done(InvalidField("request", "was forwarded to a node that does not support it"));

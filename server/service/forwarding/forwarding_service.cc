@@ -11,8 +11,8 @@
 
 namespace quorate {
 
-using internal::v1::PassedAnswer;
-using internal::v1::PassedRequest;
+using internal::v1::ForwardedRequest;
+using internal::v1::ForwardedResponse;
 
 template <class Request, class Response>
 Reply<Response> ForwardingService::OrForwarded(const CallContext& call, const Request& request,
@@ -34,13 +34,13 @@ Reply<Response> ForwardingService::OrForwarded(const CallContext& call, const Re
       reply(std::move(own));
       return;
     }
-    PassedRequest forwarded = NewForwardedRequest(timed);
+    ForwardedRequest forwarded = NewForwardedRequest(timed);
     *FieldFor<Request>(&forwarded) = std::move(kept);
-    ForwardedCall::Start(&context_, std::move(timed), std::move(forwarded), own.status(),
-                         [reply = std::move(reply)](absl::StatusOr<PassedAnswer> answer) mutable {
-                           answer.ok() ? reply(std::move(*FieldFor<Request>(&*answer)))
-                                       : reply(answer.status());
-                         });
+    ForwardedCall::Start(
+        &context_, std::move(timed), std::move(forwarded), own.status(),
+        [reply = std::move(reply)](absl::StatusOr<ForwardedResponse> answer) mutable {
+          answer.ok() ? reply(std::move(*FieldFor<Request>(&*answer))) : reply(answer.status());
+        });
   };
 }
 

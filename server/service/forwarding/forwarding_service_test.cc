@@ -27,8 +27,8 @@ namespace {
 class AnyNodeServiceTest : public testing::Test, public ForwardingClient {
  public:
   [[nodiscard]] bool Reaches(NodeId node_id) const override { return !silent_.contains(node_id); }
-  void Ask(NodeId node_id, internal::v1::PassedRequest request, MonotonicTime /*deadline*/,
-           Callback<internal::v1::PassedAnswer> done) override {
+  void Ask(NodeId node_id, internal::v1::ForwardedRequest request, MonotonicTime /*deadline*/,
+           Callback<internal::v1::ForwardedResponse> done) override {
     asked_.push_back(
         {.node = node_id.value(), .request = std::move(request), .done = std::move(done)});
   }
@@ -36,8 +36,8 @@ class AnyNodeServiceTest : public testing::Test, public ForwardingClient {
  protected:
   struct Asked {
     uint64_t node = 0;
-    internal::v1::PassedRequest request;
-    Callback<internal::v1::PassedAnswer> done;
+    internal::v1::ForwardedRequest request;
+    Callback<internal::v1::ForwardedResponse> done;
   };
 
   AnyNodeServiceTest() {
@@ -111,7 +111,7 @@ class AnyNodeServiceTest : public testing::Test, public ForwardingClient {
   Asked Take() {
     if (asked_.empty()) {
       ADD_FAILURE() << "nobody was asked";
-      return {.request = {}, .done = [](const absl::StatusOr<internal::v1::PassedAnswer>&) {}};
+      return {.request = {}, .done = [](const absl::StatusOr<internal::v1::ForwardedResponse>&) {}};
     }
     Asked asked = std::move(asked_.front());
     asked_.pop_front();
@@ -120,7 +120,7 @@ class AnyNodeServiceTest : public testing::Test, public ForwardingClient {
   // These answer it, and tell whom it was for.
   uint64_t Serve(size_t value_bytes = 1) {
     Asked asked = Take();
-    internal::v1::PassedAnswer answer;
+    internal::v1::ForwardedResponse answer;
     for (const kv::v1::BatchOperation& operation : asked.request.batch().operations()) {
       answer.mutable_batch()->add_results()->mutable_value()->resize(
           operation.has_get() ? value_bytes : 0);

@@ -16,8 +16,8 @@ namespace quorate {
 namespace {
 
 using internal::v1::Envelope;
-using internal::v1::PassedAnswer;
-using internal::v1::PassedRequest;
+using internal::v1::ForwardedRequest;
+using internal::v1::ForwardedResponse;
 
 // How often an open call checks whether its answer can still arrive.
 constexpr Duration kCheckInterval = std::chrono::milliseconds(200);
@@ -27,7 +27,7 @@ constexpr Duration kReplyMargin = std::chrono::milliseconds(20);
 constexpr uint32_t kQueueFullDelayMs = 20;
 
 // Returns "" for a node's own request.
-std::string_view KeyspaceOfPassed(const PassedRequest& request) {
+std::string_view KeyspaceOfForwarded(const ForwardedRequest& request) {
   return std::max({KeyspaceInHeader(request.get()), KeyspaceInHeader(request.put()),
                    KeyspaceInHeader(request.delete_()), KeyspaceInHeader(request.increment()),
                    KeyspaceInHeader(request.touch()), KeyspaceInHeader(request.batch()),
@@ -61,8 +61,8 @@ bool RequestExchange::Reaches(NodeId node_id) const {
          !parts_.messenger->LinkStateOf(node_id).broken;
 }
 
-void RequestExchange::Ask(NodeId node_id, PassedRequest request, MonotonicTime deadline,
-                          Callback<PassedAnswer> done) {
+void RequestExchange::Ask(NodeId node_id, ForwardedRequest request, MonotonicTime deadline,
+                          Callback<ForwardedResponse> done) {
   const Duration left = deadline - parts_.clock->Now();
   if (left <= Duration::zero()) {
     done(MakeError(kv::v1::REASON_DEADLINE, kv::v1::OUTCOME_NOT_DONE,
@@ -88,7 +88,7 @@ void RequestExchange::Ask(NodeId node_id, PassedRequest request, MonotonicTime d
                                    .writes = Writes(request)},
                           .done = std::move(done)});
   ScheduleCheck(number, deadline);
-  request.set_life(life);
+  request.set_receiver_nonce(life);
   request.set_timeout_ms(TimeoutMsOf(left));
   forwarded_.Add();
   rpc_.Send(node_id, number, std::move(request));
@@ -133,8 +133,8 @@ void RequestExchange::CheckCall(uint64_t number) {
   }
   ScheduleCheck(number, call.deadline);
   if (now >= call.remind_at && CheckQueueTo(call.node_id).ok()) {
-    PassedRequest reminder;
-    reminder.set_life(call.life);
+    ForwardedRequest reminder;
+    reminder.set_receiver_nonce(call.life);
     rpc_.Send(call.node_id, number, std::move(reminder));
   }
 }
@@ -158,7 +158,7 @@ absl::Status RequestExchange::WhyUnanswered(const Forwarded& call) const {
                                : error(kv::v1::REASON_LEADER_LOST, "that node got out of reach");
 }
 
-void RequestExchange::Completion::operator()(absl::StatusOr<PassedAnswer> answer) {
+void RequestExchange::Completion::operator()(absl::StatusOr<ForwardedResponse> answer) {
   if (absl::Status refused = answer.ok() ? StatusIn(*answer) : absl::OkStatus(); !refused.ok()) {
     answer = std::move(refused);
   }
@@ -171,22 +171,22 @@ void RequestExchange::Completion::operator()(absl::StatusOr<PassedAnswer> answer
 }
 
 void RequestExchange::OnEnvelope(Envelope envelope) {
-  rpc_.Receive(std::move(envelope), [this](const PassedRequest& request, const auto& call) {
+  rpc_.Receive(std::move(envelope), [this](const ForwardedRequest& request, const auto& call) {
     OnRequest(call.received, request);
   });
 }
 
 // A duplicate request gets no answer, because a refusal could not promise "not done".
-void RequestExchange::OnRequest(const Envelope& envelope, const PassedRequest& request) {
+void RequestExchange::OnRequest(const Envelope& envelope, const ForwardedRequest& request) {
   const NodeId sender(envelope.from_node());
   const Arrival arrival = Arrive(envelope, request);
   const auto lost = [&](kv::v1::Outcome outcome, std::string_view what) {
-    Answer(sender, request.question(),
+    Answer(sender, request.rpc_id(),
            MakeError(kv::v1::REASON_LEADER_LOST, outcome,
                      fmt::format("the request was forwarded to node {}, and {} lost on the way",
                                  parts_.messenger->node_id().value(), what)));
   };
-  if (request.request_case() != PassedRequest::REQUEST_NOT_SET) {
+  if (request.request_case() != ForwardedRequest::REQUEST_NOT_SET) {
     if (arrival == Arrival::kNew) {
       Serve(sender, request);
     }
@@ -198,11 +198,11 @@ void RequestExchange::OnRequest(const Envelope& envelope, const PassedRequest& r
 }
 
 RequestExchange::Arrival RequestExchange::Arrive(const Envelope& envelope,
-                                                 const PassedRequest& request) {
-  if (request.life() != parts_.nonce) {
+                                                 const ForwardedRequest& request) {
+  if (request.receiver_nonce() != parts_.nonce) {
     return Arrival::kOfAnotherRun;
   }
-  const uint64_t number = request.question();
+  const uint64_t number = request.rpc_id();
   const MutexLock lock(&mutex_);
   Sender& sender = senders_[NodeId(envelope.from_node())];
   if (!sender.seen.FollowBoot(envelope.boot())) {
@@ -215,19 +215,20 @@ RequestExchange::Arrival RequestExchange::Arrive(const Envelope& envelope,
   return Arrival::kNew;
 }
 
-void RequestExchange::Serve(NodeId sender, const PassedRequest& request) {
+void RequestExchange::Serve(NodeId sender, const ForwardedRequest& request) {
   const bool writes = Writes(request);
   auto ticket = std::make_unique<AdmissionTicket>(
       parts_.admission, writes ? RequestKind::kWrite : RequestKind::kRead);
   const bool counts = !BypassesLimits(request.step().command());
   absl::Status status = CheckQueueTo(sender);
-  status = status.ok() && counts ? ticket->Enter(request.ByteSizeLong(), KeyspaceOfPassed(request))
-                                 : status;
+  status = status.ok() && counts
+               ? ticket->Enter(request.ByteSizeLong(), KeyspaceOfForwarded(request))
+               : status;
   CallContext call;
   call.deadline = parts_.clock->Now() + std::chrono::milliseconds(request.timeout_ms());
   call.ticket = ticket.get();
-  auto reply = [this, sender, writes, counts, number = request.question(),
-                ticket = std::move(ticket)](absl::StatusOr<PassedAnswer> answer) {
+  auto reply = [this, sender, writes, counts, number = request.rpc_id(),
+                ticket = std::move(ticket)](absl::StatusOr<ForwardedResponse> answer) {
     if (answer.ok() && counts) {
       ticket->Answered(answer->ByteSizeLong());
       // Many small reads may arrive together and return more data than the queue holds.
@@ -244,8 +245,8 @@ void RequestExchange::Serve(NodeId sender, const PassedRequest& request) {
   }
 }
 
-void RequestExchange::Dispatch(CallContext call, const PassedRequest& request,
-                               Callback<PassedAnswer> done) {
+void RequestExchange::Dispatch(CallContext call, const ForwardedRequest& request,
+                               Callback<ForwardedResponse> done) {
   if (request.has_step() || request.has_stuck() || request.has_mark_deciding()) {
     transactions_->Serve(request, call.deadline, std::move(done));
   } else if (request.has_records()) {
@@ -255,8 +256,9 @@ void RequestExchange::Dispatch(CallContext call, const PassedRequest& request,
   }
 }
 
-void RequestExchange::Answer(NodeId sender, uint64_t number, absl::StatusOr<PassedAnswer> answer) {
-  PassedAnswer refusal;
+void RequestExchange::Answer(NodeId sender, uint64_t number,
+                             absl::StatusOr<ForwardedResponse> answer) {
+  ForwardedResponse refusal;
   if (!answer.ok()) {
     PutStatus(answer.status(), &refusal);
   }

@@ -65,8 +65,8 @@ class RequestExchange final : public ForwardingClient, public EnvelopeReceiver {
   void ServeRecordsBy(NodeRequestServer* server) { records_ = server; }
 
   [[nodiscard]] bool Reaches(NodeId node_id) const override;
-  void Ask(NodeId node_id, internal::v1::PassedRequest request, MonotonicTime deadline,
-           Callback<internal::v1::PassedAnswer> done) override;
+  void Ask(NodeId node_id, internal::v1::ForwardedRequest request, MonotonicTime deadline,
+           Callback<internal::v1::ForwardedResponse> done) override;
   void OnEnvelope(internal::v1::Envelope envelope) override;
 
  private:
@@ -79,8 +79,8 @@ class RequestExchange final : public ForwardingClient, public EnvelopeReceiver {
   };
   struct Completion {
     Forwarded call;
-    Callback<internal::v1::PassedAnswer> done;
-    void operator()(absl::StatusOr<internal::v1::PassedAnswer> answer);
+    Callback<internal::v1::ForwardedResponse> done;
+    void operator()(absl::StatusOr<internal::v1::ForwardedResponse> answer);
   };
   // The requests received from another node.
   struct Sender {
@@ -96,14 +96,15 @@ class RequestExchange final : public ForwardingClient, public EnvelopeReceiver {
   // Returns OK while an answer may still arrive.
   [[nodiscard]] absl::Status WhyUnanswered(const Forwarded& call) const;
   void OnRequest(const internal::v1::Envelope& envelope,
-                 const internal::v1::PassedRequest& request);
+                 const internal::v1::ForwardedRequest& request);
   // Classifies an incoming number. A new one counts as being served until Answer is called.
   [[nodiscard]] Arrival Arrive(const internal::v1::Envelope& envelope,
-                               const internal::v1::PassedRequest& request);
-  void Serve(NodeId sender, const internal::v1::PassedRequest& request);
-  void Dispatch(CallContext call, const internal::v1::PassedRequest& request,
-                Callback<internal::v1::PassedAnswer> done);
-  void Answer(NodeId sender, uint64_t number, absl::StatusOr<internal::v1::PassedAnswer> answer);
+                               const internal::v1::ForwardedRequest& request);
+  void Serve(NodeId sender, const internal::v1::ForwardedRequest& request);
+  void Dispatch(CallContext call, const internal::v1::ForwardedRequest& request,
+                Callback<internal::v1::ForwardedResponse> done);
+  void Answer(NodeId sender, uint64_t number,
+              absl::StatusOr<internal::v1::ForwardedResponse> answer);
 
   const Parts parts_;
   NodeRequestServer* transactions_ = nullptr;
@@ -111,8 +112,8 @@ class RequestExchange final : public ForwardingClient, public EnvelopeReceiver {
   Counter& forwarded_;
   Counter& unanswered_;
   // Admission control limits how many calls are open.
-  PeerRpc<&internal::v1::Envelope::mutable_passed_request,
-          &internal::v1::Envelope::mutable_passed_answer, Completion>
+  PeerRpc<&internal::v1::Envelope::mutable_forwarded_request,
+          &internal::v1::Envelope::mutable_forwarded_response, Completion>
       rpc_;
 
   Mutex mutex_;

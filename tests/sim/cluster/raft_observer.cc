@@ -26,8 +26,8 @@ absl::StatusOr<raft::Message> ClaimsOf(const internal::v1::RaftMessage& wire) {
                          .to = ReplicaId(wire.to()),
                          .term = raft::Term(wire.term()),
                          .body = raft::AppendRequest(),
-                         .life = wire.life(),
-                         .cured = wire.cured()};
+                         .life = wire.power_losses(),
+                         .cured = wire.power_losses_recovered()};
   }
   auto decoded = DecodeRaftMessage(wire);
   if (!decoded.ok()) {

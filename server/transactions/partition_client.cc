@@ -1,4 +1,4 @@
-#include "server/transactions/step_sender.h"
+#include "server/transactions/partition_client.h"
 
 #include <utility>
 
@@ -26,18 +26,19 @@ absl::Status ErrorAt(const std::string& where, kv::v1::Reason reason, const absl
 
 }  // namespace
 
-Command StepSender::CommandOf(TransactionKind kind, const internal::v1::AttemptId& attempt) {
+Command PartitionClient::CommandOf(TransactionKind kind, const internal::v1::AttemptId& attempt) {
   Command command;
   command.mutable_transaction()->set_kind(kind);
   *command.mutable_transaction()->mutable_attempt() = attempt;
   return command;
 }
 
-Coroutine<AppliedResult> StepSender::Send(GroupId group, Command command, MonotonicTime deadline) {
-  internal::v1::PassedRequest request;
+Coroutine<AppliedResult> PartitionClient::Send(GroupId group, Command command,
+                                               MonotonicTime deadline) {
+  internal::v1::ForwardedRequest request;
   request.mutable_step()->set_group_id(group.value());
   *request.mutable_step()->mutable_command() = std::move(command);
-  auto answer = co_await Await<internal::v1::PassedAnswer>([&](auto done) {
+  auto answer = co_await Await<internal::v1::ForwardedResponse>([&](auto done) {
     ForwardedCall::StartRound(&forwarding_, host_->LeaderOf(group), std::move(request), deadline,
                               std::move(done));
   });
@@ -49,23 +50,22 @@ Coroutine<AppliedResult> StepSender::Send(GroupId group, Command command, Monoto
                     IsForAnotherNode(error) ? kv::v1::REASON_NO_LEADER : ReasonOf(error), error);
 }
 
-Coroutine<AppliedResult> StepSender::SendToOwner(NodeId node, ReplicaId owner, Command command,
-                                                 MonotonicTime deadline) {
-  internal::v1::PassedRequest request;
+Coroutine<AppliedResult> PartitionClient::SendToOwner(NodeId node, ReplicaId owner, Command command,
+                                                      MonotonicTime deadline) {
+  internal::v1::ForwardedRequest request;
   request.mutable_step()->set_group_id(GroupOfOwner(owner).value());
   *request.mutable_step()->mutable_command() = std::move(command);
-  CO_ASSIGN(internal::v1::PassedAnswer answer, Ask(node, std::move(request), deadline));
+  CO_ASSIGN(internal::v1::ForwardedResponse answer, Ask(node, std::move(request), deadline));
   co_return std::move(*answer.mutable_step());
 }
 
-Coroutine<internal::v1::PassedAnswer> StepSender::Ask(NodeId node,
-                                                      internal::v1::PassedRequest request,
-                                                      MonotonicTime deadline) const {
+Coroutine<internal::v1::ForwardedResponse> PartitionClient::Ask(
+    NodeId node, internal::v1::ForwardedRequest request, MonotonicTime deadline) const {
   if (!parts().client->Reaches(node)) {
     co_return MakeError(kv::v1::REASON_NO_LEADER, kv::v1::OUTCOME_NOT_DONE,
                         fmt::format("node {} is out of reach", node.value()));
   }
-  auto answer = co_await Await<internal::v1::PassedAnswer>(
+  auto answer = co_await Await<internal::v1::ForwardedResponse>(
       [&](auto done) { parts().client->Ask(node, std::move(request), deadline, std::move(done)); });
   if (!answer.ok()) {
     co_return ErrorAt(fmt::format("node {}", node.value()), ReasonOf(answer.status()),
@@ -74,8 +74,9 @@ Coroutine<internal::v1::PassedAnswer> StepSender::Ask(NodeId node,
   co_return answer;
 }
 
-Coroutine<AppliedResult> StepSender::Tell(GroupId group, TransactionKind kind,
-                                          internal::v1::AttemptId attempt, MonotonicTime deadline) {
+Coroutine<AppliedResult> PartitionClient::Tell(GroupId group, TransactionKind kind,
+                                               internal::v1::AttemptId attempt,
+                                               MonotonicTime deadline) {
   // A group with a higher id may be one that this node has not heard of yet.
   if (const auto view = parts().view->Get(); view->group(group.value()).keyspace == nullptr &&
                                              group.value() < view->state().next_group_id()) {
@@ -84,25 +85,25 @@ Coroutine<AppliedResult> StepSender::Tell(GroupId group, TransactionKind kind,
   co_return co_await Send(group, CommandOf(kind, attempt), deadline);
 }
 
-Coroutine<> StepSender::Finish(GroupId group, TransactionKind kind,
-                               internal::v1::AttemptId attempt) {
+Coroutine<> PartitionClient::Finish(GroupId group, TransactionKind kind,
+                                    internal::v1::AttemptId attempt) {
   CO_TRY(Tell(group, kind, std::move(attempt), Now() + kTimeout));
   co_return absl::OkStatus();
 }
 
-void StepSender::TellMetaLeader(internal::v1::PassedRequest request) const {
+void PartitionClient::TellMetaLeader(internal::v1::ForwardedRequest request) const {
   if (const NodeId leader = meta_->leader(); !leader.IsZero() && parts().client->Reaches(leader)) {
     parts().client->Ask(leader, std::move(request), Now() + kTimeout,
                         [](const auto& /*answer*/) {});
   }
 }
 
-Coroutine<> StepSender::Propose(internal::v1::ClusterCommand command, Duration timeout) const {
+Coroutine<> PartitionClient::Propose(internal::v1::ClusterCommand command, Duration timeout) const {
   co_return co_await Await(
       [&](auto done) { meta_->Propose(std::move(command), Now() + timeout, std::move(done)); });
 }
 
-std::string StepSender::NameOf(GroupId group) const {
+std::string PartitionClient::NameOf(GroupId group) const {
   const auto view = parts().view->Get();
   const GroupPlace place = view->group(group.value());
   if (place.keyspace == nullptr) {

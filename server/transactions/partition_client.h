@@ -1,5 +1,5 @@
-#ifndef SERVER_TRANSACTIONS_STEP_SENDER_H_
-#define SERVER_TRANSACTIONS_STEP_SENDER_H_
+#ifndef SERVER_TRANSACTIONS_PARTITION_CLIENT_H_
+#define SERVER_TRANSACTIONS_PARTITION_CLIENT_H_
 
 #include <chrono>
 #include <cstddef>
@@ -18,7 +18,7 @@ using TransactionKind = internal::v1::TransactionCommand::Kind;
 // Sends the steps of the commit protocol (docs/internals/transactions.md) to the leaders of
 // partitions, on this node or another. Backups and copies use it too. Transactions owns it. It
 // runs on the control loop.
-class StepSender {
+class PartitionClient {
  public:
   // The most partitions that one transaction, or one drop, asks at a time.
   static constexpr size_t kParallelMax = 16;
@@ -26,7 +26,7 @@ class StepSender {
   static constexpr Duration kTimeout = std::chrono::seconds(2);
 
   // The pointers must outlive it.
-  StepSender(const ForwardingContext::Parts& parts, ReplicaHost* host, const MetaClient* meta)
+  PartitionClient(const ForwardingContext::Parts& parts, ReplicaHost* host, const MetaClient* meta)
       : forwarding_(parts), host_(host), meta_(meta) {}
 
   [[nodiscard]] static internal::v1::Command CommandOf(TransactionKind kind,
@@ -41,8 +41,9 @@ class StepSender {
                                                      internal::v1::Command command,
                                                      MonotonicTime deadline);
   // Sends the request once. An error names the node.
-  Coroutine<internal::v1::PassedAnswer> Ask(NodeId node, internal::v1::PassedRequest request,
-                                            MonotonicTime deadline) const;
+  Coroutine<internal::v1::ForwardedResponse> Ask(NodeId node,
+                                                 internal::v1::ForwardedRequest request,
+                                                 MonotonicTime deadline) const;
   // Sends a step without a batch. A group whose keyspace was erased has no record of anything.
   Coroutine<internal::v1::AppliedResult> Tell(GroupId group, TransactionKind kind,
                                               internal::v1::AttemptId attempt,
@@ -53,7 +54,7 @@ class StepSender {
   // Proposes a change of the cluster state once. Only the meta leader can.
   Coroutine<> Propose(internal::v1::ClusterCommand command, Duration timeout = kTimeout) const;
   // Sends the request once, if the meta leader is known. Its answer is ignored.
-  void TellMetaLeader(internal::v1::PassedRequest request) const;
+  void TellMetaLeader(internal::v1::ForwardedRequest request) const;
 
   [[nodiscard]] const MetaClient& meta() const { return *meta_; }
   [[nodiscard]] const ForwardingContext::Parts& parts() const { return forwarding_.parts(); }
@@ -70,4 +71,4 @@ class StepSender {
 
 }  // namespace quorate
 
-#endif  // SERVER_TRANSACTIONS_STEP_SENDER_H_
+#endif  // SERVER_TRANSACTIONS_PARTITION_CLIENT_H_

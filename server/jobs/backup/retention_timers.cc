@@ -1,4 +1,4 @@
-#include "server/jobs/backup/keep_timers.h"
+#include "server/jobs/backup/retention_timers.h"
 
 #include <algorithm>
 #include <chrono>
@@ -7,7 +7,7 @@
 
 namespace quorate {
 
-void KeepTimers::Poll(const ClusterView& view) {
+void RetentionTimers::Poll(const ClusterView& view) {
   const MonotonicTime now = sender_->Now();
   const std::map<Key, Timer> before = std::exchange(timers_, {});
   std::vector<internal::v1::ClusterCommand> due;
@@ -37,7 +37,7 @@ void KeepTimers::Poll(const ClusterView& view) {
   }
 }
 
-Coroutine<> KeepTimers::Propose(std::vector<internal::v1::ClusterCommand> commands) {
+Coroutine<> RetentionTimers::Propose(std::vector<internal::v1::ClusterCommand> commands) {
   for (internal::v1::ClusterCommand& command : commands) {
     CO_TRY(sender_->Propose(std::move(command)));
   }

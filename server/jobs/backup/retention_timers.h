@@ -1,11 +1,11 @@
-#ifndef SERVER_JOBS_BACKUP_KEEP_TIMERS_H_
-#define SERVER_JOBS_BACKUP_KEEP_TIMERS_H_
+#ifndef SERVER_JOBS_BACKUP_RETENTION_TIMERS_H_
+#define SERVER_JOBS_BACKUP_RETENTION_TIMERS_H_
 
 #include <map>
 #include <utility>
 #include <vector>
 
-#include "server/transactions/step_sender.h"
+#include "server/transactions/partition_client.h"
 
 namespace quorate {
 
@@ -14,10 +14,11 @@ namespace quorate {
 // Restarts only make it stay longer.
 //
 // The Backups object owns it. It runs on the control loop.
-class KeepTimers {
+class RetentionTimers {
  public:
   // `sender` must outlive it.
-  explicit KeepTimers(StepSender* sender) : sender_(sender), scope_(sender->parts().control) {}
+  explicit RetentionTimers(PartitionClient* sender)
+      : sender_(sender), scope_(sender->parts().control) {}
 
   void Poll(const ClusterView& view);
 
@@ -31,11 +32,11 @@ class KeepTimers {
 
   Coroutine<> Propose(std::vector<internal::v1::ClusterCommand> commands);
 
-  StepSender* const sender_;
+  PartitionClient* const sender_;
   std::map<Key, Timer> timers_;
   CoroutineScope scope_;
 };
 
 }  // namespace quorate
 
-#endif  // SERVER_JOBS_BACKUP_KEEP_TIMERS_H_
+#endif  // SERVER_JOBS_BACKUP_RETENTION_TIMERS_H_
