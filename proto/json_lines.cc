@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "common/encoding.h"
+#include "common/status_macros.h"
 #include "common/text_parsing.h"
 #include "fmt/format.h"
 #include "nlohmann/json.hpp"
@@ -108,11 +109,8 @@ absl::Status TakeCondition(Json& json, kv::v1::Condition* condition) {
     }
   }
   if (json.contains("if_value") || json.contains("if_value_b64")) {
-    auto value = TakeBytes(json, "if_value");
-    if (!value.ok()) {
-      return value.status();
-    }
-    condition->set_if_value(*std::move(value));
+    ASSIGN_OR_RETURN(auto value, TakeBytes(json, "if_value"));
+    condition->set_if_value(std::move(value));
   }
   if (const auto version = json.find("if_version"); version != json.end()) {
     const std::string hex = version->is_string() ? version->get<std::string>() : "";
@@ -312,17 +310,11 @@ const char* OpName(OperationKind kind) {
 }
 
 absl::StatusOr<kv::v1::BatchOperation> ParseOperationLine(std::string_view line) {
-  auto object = ParseObjectLine(line);
-  if (!object.ok()) {
-    return object.status();
-  }
-  Json& json = *object;
-  const auto kind = TakeKind(json);
-  if (!kind.ok()) {
-    return kind.status();
-  }
+  ASSIGN_OR_RETURN(auto object, ParseObjectLine(line));
+  Json& json = object;
+  ASSIGN_OR_RETURN(const auto kind, TakeKind(json));
   for (const auto& [name, value] : json.items()) {
-    if (!Allows(*kind, name)) {
+    if (!Allows(kind, name)) {
       return Invalid(
           fmt::format("field \"{:.64}\" is unknown, or has no meaning for this \"op\"", name));
     }
@@ -337,9 +329,7 @@ absl::StatusOr<kv::v1::BatchOperation> ParseOperationLine(std::string_view line)
     }
     operation.set_keyspace(keyspace->get<std::string>());
   }
-  if (absl::Status status = TakeOperation(json, *kind, &operation); !status.ok()) {
-    return status;
-  }
+  RETURN_IF_ERROR(TakeOperation(json, kind, &operation));
   return operation;
 }
 

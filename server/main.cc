@@ -20,6 +20,7 @@
 #include "absl/synchronization/mutex.h"
 #include "common/event_loop.h"
 #include "common/grpc_log.h"
+#include "common/status_macros.h"
 #include "server/cluster/state/access.h"
 #include "server/cluster/state/cluster_state.h"
 #include "server/cluster/state/cluster_view.h"
@@ -243,41 +244,22 @@ class Process {
 
 absl::Status Process::Start() {
   const Clock* clock = runtime_.runtime().clock;
-  auto tls = NodeTls::Open(options_.tls.value_or(TlsMode::kOff), options_.tls_paths, clock,
-                           runtime_.runtime().metrics.get());
-  if (!tls.ok()) {
-    return tls.status();
-  }
-  tls_ = *std::move(tls);
-  if (absl::Status status = options_.audit_dir.empty() ? absl::OkStatus() : audit_.Prepare();
-      !status.ok()) {
-    return status;
-  }
-  auto peers = GrpcPeerTransport::Start({.listen = options_.peer_listen,
-                                         .connections_max = connections_.peers,
-                                         .loop = &grpc_,
-                                         .tls = tls_.get(),
-                                         .metrics = runtime_.runtime().metrics},
-                                        clock);
-  if (!peers.ok()) {
-    return peers.status();
-  }
-  peers_ = *std::move(peers);
+  ASSIGN_OR_RETURN(tls_, NodeTls::Open(options_.tls.value_or(TlsMode::kOff), options_.tls_paths,
+                                       clock, runtime_.runtime().metrics.get()));
+  RETURN_IF_ERROR(options_.audit_dir.empty() ? absl::OkStatus() : audit_.Prepare());
+  ASSIGN_OR_RETURN(peers_, GrpcPeerTransport::Start({.listen = options_.peer_listen,
+                                                     .connections_max = connections_.peers,
+                                                     .loop = &grpc_,
+                                                     .tls = tls_.get(),
+                                                     .metrics = runtime_.runtime().metrics},
+                                                    clock));
   runtime_.SetNetwork(peers_.get());
 
   // Bind first, to report a port conflict before touching the data directory. Serving starts later.
-  auto http = HttpServer::Listen(options_.http, clock, tls_.get());
-  if (!http.ok()) {
-    return http.status();
-  }
-  http_ = *std::move(http);
-  if (absl::Status status = ListenForHttpData(); !status.ok()) {
-    return status;
-  }
+  ASSIGN_OR_RETURN(http_, HttpServer::Listen(options_.http, clock, tls_.get()));
+  RETURN_IF_ERROR(ListenForHttpData());
 
-  if (absl::Status status = StartNode(); !status.ok()) {
-    return status;
-  }
+  RETURN_IF_ERROR(StartNode());
 
   auto clients = GrpcServer::Start(ClientPortOptions(), clock, node_->key_value_service(),
                                    node_->admin_service());
@@ -312,12 +294,8 @@ absl::Status Process::ListenForHttpData() {
     return absl::OkStatus();
   }
   const HttpConnectionLimits limits = HttpDataLimits(options_, connections_.clients);
-  auto server =
-      HttpDataServer::Listen(options_.http_data, limits, runtime_.runtime().clock, tls_.get());
-  if (!server.ok()) {
-    return server.status();
-  }
-  http_data_ = *std::move(server);
+  ASSIGN_OR_RETURN(http_data_, HttpDataServer::Listen(options_.http_data, limits,
+                                                      runtime_.runtime().clock, tls_.get()));
   connections_.clients = std::max<size_t>(connections_.clients - limits.connections_max, 1);
   LogInfo("kvd/http_data",
           {{"listen", options_.http_data}, {"connections_max", limits.connections_max}});
@@ -368,10 +346,7 @@ absl::Status Process::RunUntil(const sigset_t& signals) {
   while (signal < 0) {
     // Authentication may have been enabled while this node was down, based on its old TLS mode.
     if (const auto view = node_->cluster_view()) {
-      absl::Status fits = CheckTlsOfNode(view->access(), tls_->mode() == TlsMode::kRequire);
-      if (!fits.ok()) {
-        return fits;
-      }
+      RETURN_IF_ERROR(CheckTlsOfNode(view->access(), tls_->mode() == TlsMode::kRequire));
     }
     FollowReadiness();
     tls_->Refresh();

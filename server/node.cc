@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "common/status_macros.h"
 #include "server/cluster/state/cluster_state.h"
 #include "server/node_parts.h"
 #include "server/runtime/log.h"
@@ -25,9 +26,7 @@ Node::~Node() {
 
 absl::Status Node::Start() {
   for (const auto step : {&Node::OpenStores, &Node::LoadRecords}) {
-    if (absl::Status status = (this->*step)(); !status.ok()) {
-      return status;
-    }
+    RETURN_IF_ERROR((this->*step)());
   }
   Compose();
   ComposeMetrics();

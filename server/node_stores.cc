@@ -1,6 +1,7 @@
 // The part of Node that opens the data directory and loads its records at startup.
 #include <utility>
 
+#include "common/status_macros.h"
 #include "fmt/format.h"
 #include "rocksdb/env.h"
 #include "server/cluster/startup/identity.h"
@@ -46,18 +47,10 @@ absl::Status Node::OpenStores() {
                      .compaction_jobs = options_.compaction_jobs,
                      .adjust = options_.adjust_storage,
                      .space = parts_->space.get()};
-  auto log = LogStore::Open(store);
-  if (!log.ok()) {
-    return log.status();
-  }
-  parts_->log = *std::move(log);
+  ASSIGN_OR_RETURN(parts_->log, LogStore::Open(store));
   store.path = options_.data_dir + "/data";
   store.cache_bytes = options_.cache_bytes;
-  auto data = DataStore::Open(store);
-  if (!data.ok()) {
-    return data.status();
-  }
-  parts_->data = *std::move(data);
+  ASSIGN_OR_RETURN(parts_->data, DataStore::Open(store));
   parts_->space->Start(parts_->log->rocks(), parts_->data->rocks());
   return absl::OkStatus();
 }
@@ -65,11 +58,8 @@ absl::Status Node::OpenStores() {
 absl::Status Node::LoadRecords() {
   Parts& parts = *parts_;
   parts.records = std::make_unique<NodeRecords>(parts.log.get());
-  auto cached = parts.records->LoadClusterCache();
-  if (!cached.ok()) {
-    return cached.status();
-  }
-  const auto stored = StoredState::Read(*cached, &parts.cached);
+  ASSIGN_OR_RETURN(auto cached, parts.records->LoadClusterCache());
+  const auto stored = StoredState::Read(cached, &parts.cached);
   if (!stored.ok()) {
     return absl::DataLossError(fmt::format(
         "the cluster state stored in {} cannot be read ({}): wipe the directory and let "
@@ -81,21 +71,12 @@ absl::Status Node::LoadRecords() {
       !fits.ok()) {
     return fits;
   }
-  if (const auto rolled_back = parts.records->LoadRolledBack(); !rolled_back.ok()) {
-    return rolled_back.status();
-  }
-  const auto power_losses = CountPowerLosses(parts.log.get(), runtime_.boot_id);
-  if (!power_losses.ok()) {
-    return power_losses.status();
-  }
+  RETURN_IF_ERROR(parts.records->LoadRolledBack().status());
+  ASSIGN_OR_RETURN(const auto power_losses, CountPowerLosses(parts.log.get(), runtime_.boot_id));
   parts.replication = options_.replication;
-  parts.replication.power_losses = *power_losses;
+  parts.replication.power_losses = power_losses;
   parts.replication.known_before = ReplicaId(parts.cached.next_incarnation());
-  auto identity = BeginBoot(parts.records.get(), runtime_.seed);
-  if (!identity.ok()) {
-    return identity.status();
-  }
-  parts.identity = *std::move(identity);
+  ASSIGN_OR_RETURN(parts.identity, BeginBoot(parts.records.get(), runtime_.seed));
   if (parts.cached.epoch() != 0 && parts.cached.cluster_id() != parts.identity.cluster_id) {
     return absl::FailedPreconditionError(fmt::format(
         "{} belongs to cluster {} but holds the state of cluster {}: two directories were mixed; "

@@ -8,6 +8,7 @@
 #include "client/src/wait.h"
 #include "common/event_loop.h"
 #include "common/mutex.h"
+#include "common/status_macros.h"
 #include "fmt/format.h"
 #include "server/front/grpc/grpc_server.h"
 #include "server/node.h"
@@ -74,17 +75,11 @@ absl::Status RunningNode::Start(const std::string& data_dir, const std::string& 
   options.cache_bytes = kCacheBytes;
   options.version = QUORATE_VERSION;
   node = std::make_unique<Node>(seams, std::move(options));
-  if (absl::Status status = node->Start(); !status.ok()) {
-    return status;
-  }
+  RETURN_IF_ERROR(node->Start());
   key_value = std::make_unique<FaultyKeyValueService>(node->key_value_service(), faults,
                                                       seams.clock, &holder);
-  auto started = GrpcServer::Start({.listen = endpoint, .watches = node->watch_service()},
-                                   seams.clock, key_value.get(), node->admin_service());
-  if (!started.ok()) {
-    return started.status();
-  }
-  server = *std::move(started);
+  ASSIGN_OR_RETURN(server, GrpcServer::Start({.listen = endpoint, .watches = node->watch_service()},
+                                             seams.clock, key_value.get(), node->admin_service()));
   return absl::OkStatus();
 }
 
@@ -145,11 +140,8 @@ absl::Status LocalNode::Parts::StartNode() {
 absl::Status LocalNode::Parts::StartOnFreePort() {
   absl::Status status;
   for (int i = 0; i < kPortsTried; ++i) {
-    const auto port = FreeLoopbackPort();
-    if (!port.ok()) {
-      return port.status();
-    }
-    endpoint = fmt::format("127.0.0.1:{}", *port);
+    ASSIGN_OR_RETURN(const auto port, FreeLoopbackPort());
+    endpoint = fmt::format("127.0.0.1:{}", port);
     status = StartNode();
     // A retry can only help if the port was taken. Errors of the data directory have other codes
     // (server/storage/store_options.h).
@@ -161,9 +153,7 @@ absl::Status LocalNode::Parts::StartOnFreePort() {
 }
 
 absl::Status LocalNode::Parts::BecomeReady() {
-  if (absl::Status status = running->InitCluster(); !status.ok()) {
-    return status;
-  }
+  RETURN_IF_ERROR(running->InitCluster());
   // There is no notification of readiness, and a few polls are enough.
   Mutex mutex;
   CondVar never;
@@ -197,19 +187,11 @@ absl::StatusOr<std::unique_ptr<LocalNode>> LocalNode::Start(const LocalNodeOptio
     parts->memory.reset(rocksdb::NewMemEnv(rocksdb::Env::Default()));
     parts->data_dir = kInMemoryDataDir;
   }
-  if (absl::Status status = parts->StartOnFreePort(); !status.ok()) {
-    return status;
-  }
-  auto client = client::Client::Connect({.endpoints = {parts->endpoint}});
-  if (!client.ok()) {
-    return client.status();
-  }
-  parts->client = *std::move(client);
+  RETURN_IF_ERROR(parts->StartOnFreePort());
+  ASSIGN_OR_RETURN(parts->client, client::Client::Connect({.endpoints = {parts->endpoint}}));
   // Owned from here on, so that an error takes it down in order.
   std::unique_ptr<LocalNode> node(new LocalNode(std::move(parts)));
-  if (absl::Status status = node->parts_->BecomeReady(); !status.ok()) {
-    return status;
-  }
+  RETURN_IF_ERROR(node->parts_->BecomeReady());
   return node;
 }
 
@@ -236,9 +218,7 @@ void LocalNode::Stop() { parts_->running.reset(); }
 
 absl::Status LocalNode::Restart() {
   Stop();
-  if (absl::Status status = parts_->StartNode(); !status.ok()) {
-    return status;
-  }
+  RETURN_IF_ERROR(parts_->StartNode());
   absl::Status status = parts_->BecomeReady();
   if (!status.ok()) {
     Stop();

@@ -10,6 +10,7 @@
 #include "common/clock.h"
 #include "common/event_loop.h"
 #include "common/random.h"
+#include "common/status_macros.h"
 #include "common/tls/tls_material.h"
 #include "common/tls/token.h"
 #include "fmt/format.h"
@@ -118,27 +119,19 @@ absl::StatusOr<std::unique_ptr<Client>> Client::Connect(const ClientOptions& opt
 
 absl::StatusOr<std::unique_ptr<Client>> Client::Connect(const ClientOptions& options,
                                                         const Credentials& credentials) {
-  auto addresses = AddressesOf(options.endpoints, !credentials.ca_file.empty());
-  if (!addresses.ok()) {
-    return addresses.status();
-  }
+  ASSIGN_OR_RETURN(auto addresses, AddressesOf(options.endpoints, !credentials.ca_file.empty()));
   if (options.default_timeout <= Duration::zero()) {
     return absl::InvalidArgumentError("default_timeout must be more than zero");
   }
   const TlsPaths tls{
       .ca = credentials.ca_file, .cert = credentials.cert_file, .key = credentials.key_file};
   if (!tls.empty()) {
-    if (auto status = ReadClientMaterial(tls, WallSecondsOf(KernelClock())).status();
-        !status.ok()) {
-      return status;
-    }
+    RETURN_IF_ERROR(ReadClientMaterial(tls, WallSecondsOf(KernelClock())).status());
   }
-  if (auto status = CheckTokenFile(credentials); !status.ok()) {
-    return status;
-  }
+  RETURN_IF_ERROR(CheckTokenFile(credentials));
   auto parts = std::make_shared<Parts>(tls, credentials.token_file);
   ClientCoreOptions core;
-  core.endpoints = *std::move(addresses);
+  core.endpoints = std::move(addresses);
   core.transport = parts->transport.get();
   core.clock = &parts->clock;
   core.executor = &parts->timers;

@@ -15,6 +15,7 @@
 #include "client/src/convert.h"
 #include "common/random.h"
 #include "common/routing_key.h"
+#include "common/status_macros.h"
 #include "fmt/format.h"
 #include "proto/error_detail.h"
 
@@ -69,9 +70,7 @@ absl::Status CheckKey(std::string_view key) {
 
 absl::Status CheckWrite(BatchOperation::Kind kind, std::string_view key, size_t value_bytes,
                         const WriteOptions& options) {
-  if (auto status = CheckKey(key); !status.ok()) {
-    return status;
-  }
+  RETURN_IF_ERROR(CheckKey(key));
   return CheckOperationFields({.kind = kind, .value_bytes = value_bytes, .ttl = options.ttl},
                               options.condition);
 }

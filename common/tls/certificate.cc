@@ -9,6 +9,7 @@
 #include <ctime>
 #include <map>
 
+#include "common/status_macros.h"
 #include "common/tls/openssl.h"
 #include "common/tls/tls_settings.h"
 #include "common/tls/user_names.h"
@@ -67,9 +68,7 @@ absl::Status Distrust(X509_STORE_CTX* context, const Certificates& chain,
   switch (error) {
     case X509_V_ERR_CERT_HAS_EXPIRED:
     case X509_V_ERR_CERT_NOT_YET_VALID:
-      if (absl::Status status = faulty.CheckTime(now); !status.ok()) {
-        return status;
-      }
+      RETURN_IF_ERROR(faulty.CheckTime(now));
       break;
     case X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT:
     case X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY:

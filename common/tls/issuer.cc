@@ -9,6 +9,7 @@
 
 #include "common/address.h"
 #include "common/random.h"
+#include "common/status_macros.h"
 #include "common/tls/openssl.h"
 #include "common/tls/tls_settings.h"
 #include "common/tls/user_names.h"
@@ -114,11 +115,8 @@ absl::StatusOr<Issued> Issuer::ForNode(const std::vector<std::string>& hosts,
                                        Validity validity) const {
   std::string names = fmt::format("DNS:{}", kNodeName);
   for (const std::string& host : hosts) {
-    const auto name = AlternativeName(host);
-    if (!name.ok()) {
-      return name.status();
-    }
-    names += "," + *name;
+    ASSIGN_OR_RETURN(const auto name, AlternativeName(host));
+    names += "," + name;
   }
   return Sign({.name = kNodeName,
                .extensions = {{NID_basic_constraints, "critical,CA:FALSE"},

@@ -9,6 +9,8 @@
 #include <system_error>
 #include <utility>
 
+#include "common/status_macros.h"
+
 namespace quorate {
 namespace {
 
@@ -73,11 +75,7 @@ absl::StatusOr<TlsTexts> ReadTlsTexts(const TlsPaths& paths) {
   for (const auto& [path, text] :
        {std::pair(&paths.ca, &texts.ca), std::pair(&paths.cert, &texts.cert),
         std::pair(&paths.key, &texts.key)}) {
-    auto read = path->empty() ? std::string() : ReadPemFile(*path);
-    if (!read.ok()) {
-      return read.status();
-    }
-    *text = *std::move(read);
+    ASSIGN_OR_RETURN(*text, path->empty() ? std::string() : ReadPemFile(*path));
   }
   return texts;
 }
@@ -107,11 +105,8 @@ absl::StatusOr<TlsMaterial> ParseTlsTexts(const TlsTexts& texts, const TlsPaths&
 }
 
 absl::StatusOr<TlsMaterial> ReadClientMaterial(const TlsPaths& paths, WallSeconds now) {
-  const auto texts = ReadTlsTexts(paths);
-  if (!texts.ok()) {
-    return texts.status();
-  }
-  auto material = ParseTlsTexts(*texts, paths);
+  ASSIGN_OR_RETURN(const auto texts, ReadTlsTexts(paths));
+  auto material = ParseTlsTexts(texts, paths);
   if (material.ok() && !material->chain.empty()) {
     if (const absl::Status status = material->chain.front().CheckTime(now); !status.ok()) {
       return InFile(paths.cert, status);

@@ -8,6 +8,7 @@
 #include <array>
 
 #include "common/check.h"
+#include "common/status_macros.h"
 #include "common/tls/tls_material.h"
 #include "common/tls/user_names.h"
 
@@ -52,12 +53,9 @@ absl::StatusOr<std::string> ReadTokenFile(const std::string& path) {
   if (!UserOfToken(path).empty()) {
     return absl::InvalidArgumentError("expected a file name, but got the token itself");
   }
-  const auto text = ReadSmallFile(path);
-  if (!text.ok()) {
-    return text.status();
-  }
+  ASSIGN_OR_RETURN(const auto text, ReadSmallFile(path));
   constexpr std::string_view kAround = " \t\r\n\xef\xbb\xbf";
-  std::string token = text->substr(std::min(text->find_first_not_of(kAround), text->size()));
+  std::string token = text.substr(std::min(text.find_first_not_of(kAround), text.size()));
   token.erase(token.find_last_not_of(kAround) + 1);
   if (UserOfToken(token).empty()) {
     return InFile(path, absl::InvalidArgumentError("must contain only a token, in UTF-8, as "

@@ -4,6 +4,7 @@
 #include <string>
 #include <utility>
 
+#include "common/status_macros.h"
 #include "fmt/format.h"
 #include "proto/error_detail.h"
 #include "server/admin/admin_change.h"
@@ -32,12 +33,9 @@ absl::StatusOr<std::optional<ClusterCommand>> PlanAlteration(
       keyspace.has_change() ? keyspace.change().to() : keyspace.policy();
   kv::v1::KeyspacePolicy whole = asked.policy();
   KeepMissingSettings(present, &whole);
-  const auto policy = CompleteRequestedPolicy(whole);
-  if (!policy.ok()) {
-    return policy.status();
-  }
+  ASSIGN_OR_RETURN(const auto policy, CompleteRequestedPolicy(whole));
   // This precedes the epoch check: a retry of a finished change has an old epoch, and succeeds.
-  if (SamePolicy(present, *policy)) {
+  if (SamePolicy(present, policy)) {
     return std::nullopt;
   }
   if (asked.policy_epoch() != 0 && asked.policy_epoch() != keyspace.policy_epoch()) {
@@ -48,7 +46,7 @@ absl::StatusOr<std::optional<ClusterCommand>> PlanAlteration(
   }
   ClusterCommand command;
   command.mutable_alter_keyspace()->set_keyspace_id(keyspace.keyspace_id());
-  *command.mutable_alter_keyspace()->mutable_policy() = *policy;
+  *command.mutable_alter_keyspace()->mutable_policy() = policy;
   command.mutable_alter_keyspace()->set_policy_epoch(keyspace.policy_epoch());
   command.mutable_alter_keyspace()->set_waits_for_ttl(FeatureLevelIn(state) >= kPolicyEpochsFrom);
   return IfItChanges(state, command);
@@ -57,17 +55,14 @@ absl::StatusOr<std::optional<ClusterCommand>> PlanAlteration(
 // Sets `before` to the number of replicas, if that changes.
 absl::StatusOr<std::optional<ClusterCommand>> PlanResize(
     const ClusterView& view, const kv::v1::ResizeKeyspaceRequest& request, uint32_t* before) {
-  const auto keyspace = RequireKeyspace(view, request.name());
-  if (!keyspace.ok()) {
-    return keyspace.status();
-  }
-  if (const uint32_t now = (*keyspace)->policy().replicas(); now != request.replicas()) {
+  ASSIGN_OR_RETURN(const auto keyspace, RequireKeyspace(view, request.name()));
+  if (const uint32_t now = keyspace->policy().replicas(); now != request.replicas()) {
     *before = now;
   }
   ClusterCommand command;
-  command.mutable_resize_keyspace()->set_keyspace_id((*keyspace)->keyspace_id());
+  command.mutable_resize_keyspace()->set_keyspace_id(keyspace->keyspace_id());
   command.mutable_resize_keyspace()->set_replicas(request.replicas());
-  command.mutable_resize_keyspace()->set_policy_epoch((*keyspace)->policy_epoch());
+  command.mutable_resize_keyspace()->set_policy_epoch(keyspace->policy_epoch());
   return IfItChanges(view.state(), command);
 }
 
@@ -75,20 +70,18 @@ absl::StatusOr<std::optional<ClusterCommand>> PlanResize(
 absl::StatusOr<std::optional<kv::v1::KeyspacePolicy>> PolicyToCopyTo(
     const kv::v1::Keyspace& keyspace, const kv::v1::RepartitionKeyspaceRequest& asked) {
   const bool copies = keyspace.copy().target_id() != 0;
-  const auto to = PolicyAfterCopy(copies ? keyspace.copy().from() : keyspace.policy(), asked);
-  if (!to.ok()) {
-    return to.status();
-  }
-  if (SamePolicy(*to, copies ? keyspace.copy().to() : keyspace.policy())) {
+  ASSIGN_OR_RETURN(const auto to,
+                   PolicyAfterCopy(copies ? keyspace.copy().from() : keyspace.policy(), asked));
+  if (SamePolicy(to, copies ? keyspace.copy().to() : keyspace.policy())) {
     return std::nullopt;
   }
-  if (!IsQuorum(keyspace) && to->replication() == kv::v1::REPLICATION_QUORUM &&
+  if (!IsQuorum(keyspace) && to.replication() == kv::v1::REPLICATION_QUORUM &&
       !asked.accept_loss_of_raft() && !asked.dry_run()) {
     return InvalidField("accept_loss_of_raft",
                         "is needed: with quorum replication, conditions, counters, transactions, "
                         "locks, sessions and watches end");
   }
-  return *to;
+  return to;
 }
 
 absl::StatusOr<std::optional<ClusterCommand>> PlanCancellation(const kv::v1::Keyspace& keyspace) {
@@ -163,11 +156,8 @@ void NodeAdminService::Handle(const CallContext& call, const kv::v1::AlterKeyspa
     asked.mutable_policy()->set_replicas(parts_.default_replicas);
   }
   change->plan = [asked](const ClusterView& view) -> absl::StatusOr<std::optional<ClusterCommand>> {
-    const auto keyspace = RequireKeyspace(view, asked.name());
-    if (!keyspace.ok()) {
-      return keyspace.status();
-    }
-    return PlanAlteration(view.state(), **keyspace, asked);
+    ASSIGN_OR_RETURN(const auto keyspace, RequireKeyspace(view, asked.name()));
+    return PlanAlteration(view.state(), *keyspace, asked);
   };
   change->done = [this, name = request.name(), reply = std::move(reply)](
                      absl::StatusOr<ClusterState> state, bool changed) mutable {

@@ -3,6 +3,7 @@
 #include <string>
 #include <utility>
 
+#include "common/status_macros.h"
 #include "fmt/format.h"
 #include "proto/error_detail.h"
 #include "server/cluster/peers/liveness.h"
@@ -33,24 +34,19 @@ absl::StatusOr<const kv::v1::Keyspace*> RequirePlaced(const ClusterView& view,
 absl::StatusOr<kv::v1::PartitionPlacement> RequirePartition(const ClusterView& view,
                                                             const std::string& keyspace_name,
                                                             uint32_t partition) {
-  const auto keyspace = RequirePlaced(view, keyspace_name);
-  if (!keyspace.ok()) {
-    return keyspace.status();
-  }
-  if (partition >= static_cast<uint32_t>((*keyspace)->partitions_size())) {
+  ASSIGN_OR_RETURN(const auto keyspace, RequirePlaced(view, keyspace_name));
+  if (partition >= static_cast<uint32_t>(keyspace->partitions_size())) {
     return InvalidField("partition",
                         fmt::format("keyspace {} has partitions 0 to {}, not {}", keyspace_name,
-                                    (*keyspace)->partitions_size() - 1, partition));
+                                    keyspace->partitions_size() - 1, partition));
   }
-  return (*keyspace)->partitions(static_cast<int>(partition));
+  return keyspace->partitions(static_cast<int>(partition));
 }
 
 absl::StatusOr<std::optional<internal::v1::ClusterCommand>> IfItChanges(
     internal::v1::ClusterState state, const internal::v1::ClusterCommand& command) {
   const uint64_t epoch = state.epoch();
-  if (absl::Status status = ApplyClusterCommand(&state, command); !status.ok()) {
-    return status;
-  }
+  RETURN_IF_ERROR(ApplyClusterCommand(&state, command));
   return state.epoch() == epoch ? std::nullopt : std::optional(command);
 }
 
@@ -164,25 +160,22 @@ void AdminChanges::AwaitVisible(const std::shared_ptr<AdminChange>& change) cons
 }
 
 absl::StatusOr<AdminChanges::View> AdminChanges::ViewOfLeader() const {
-  auto view = context_->view->Served();
-  if (!view.ok()) {
-    return view.status();
-  }
+  ASSIGN_OR_RETURN(auto view, context_->view->Served());
   if (meta_->IsLedHere()) {
-    return *std::move(view);
+    return view;
   }
   const NodeId leader = meta_->leader();
   kv::v1::ErrorDetail detail;
   detail.set_outcome(kv::v1::OUTCOME_NOT_DONE);
   // An isolated former leader still has itself as its leader hint, and the hint outlives a leader
   // that has no successor.
-  if (leader.IsZero() || leader == (*view)->self() ||
+  if (leader.IsZero() || leader == view->self() ||
       (context_->liveness != nullptr && !context_->liveness->SeemsAlive(leader))) {
     detail.set_reason(kv::v1::REASON_NO_LEADER);
     return MakeError(detail, "the meta group has no leader that this node knows of");
   }
   detail.set_reason(kv::v1::REASON_NOT_LEADER);
-  *detail.mutable_leader() = NodeRefOf(**view, leader);
+  *detail.mutable_leader() = NodeRefOf(*view, leader);
   return MakeError(detail, fmt::format("node {} leads the meta group; ask it at {}", leader.value(),
                                        detail.leader().address()));
 }

@@ -5,6 +5,7 @@
 #include <optional>
 #include <utility>
 
+#include "common/status_macros.h"
 #include "fmt/format.h"
 #include "proto/error_detail.h"
 #include "server/admin/admin_service.h"
@@ -36,11 +37,8 @@ void NodeAdminService::Handle(const CallContext& call, const kv::v1::DropKeyspac
   auto keep_ms = std::make_shared<uint64_t>(0);
   change->plan = [name = request.name(), keep = request.keep(), dropped, keep_ms](
                      const ClusterView& view) -> absl::StatusOr<std::optional<ClusterCommand>> {
-    const auto keyspace = RequireKeyspace(view, name);
-    if (!keyspace.ok()) {
-      return keyspace.status();
-    }
-    *dropped = **keyspace;
+    ASSIGN_OR_RETURN(const auto keyspace, RequireKeyspace(view, name));
+    *dropped = *keyspace;
     ClusterCommand command;
     command.mutable_drop_keyspace()->set_name(name);
     // So that a drop that arrives late leaves a later keyspace of this name alone.

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "common/status_macros.h"
 #include "fmt/format.h"
 #include "proto/error_detail.h"
 #include "server/admin/admin_change.h"
@@ -159,9 +160,7 @@ absl::StatusOr<std::optional<ClusterCommand>> PlanNodeState(const ClusterState& 
   command.mutable_set_node_state()->set_drained(!asked.undo());
   command.mutable_set_node_state()->set_removed(asked.remove());
   ClusterState tried = state;
-  if (absl::Status status = ApplyClusterCommand(&tried, command); !status.ok()) {
-    return status;
-  }
+  RETURN_IF_ERROR(ApplyClusterCommand(&tried, command));
   // A live node whose replicas fit nowhere else would drain for ever. For a dead node, the replicas
   // that do fit are still rebuilt.
   if (!asked.undo() && alive) {
@@ -215,11 +214,8 @@ void NodeAdminService::RunPartitionChange(const CallContext& call, const Request
                   plan = std::move(plan)](
                      const ClusterView& view) -> absl::StatusOr<std::optional<ClusterCommand>> {
     if (*group == 0) {
-      const auto named = RequirePartition(view, keyspace, partition);
-      if (!named.ok()) {
-        return named.status();
-      }
-      *group = named->group_id();
+      ASSIGN_OR_RETURN(const auto named, RequirePartition(view, keyspace, partition));
+      *group = named.group_id();
     }
     const PartitionPlacement* placement = view.group(*group).placement;
     if (placement == nullptr) {

@@ -1,6 +1,7 @@
 // NodeAdminService: repair and conflicts in quorum keyspaces.
 #include <utility>
 
+#include "common/status_macros.h"
 #include "fmt/format.h"
 #include "proto/error_detail.h"
 #include "server/admin/admin_service.h"
@@ -16,11 +17,8 @@ absl::Status CheckHasOwners(const ClusterView& view, const std::string& name) {
   if (name.empty()) {
     return absl::OkStatus();
   }
-  const auto keyspace = RequireKeyspace(view, name);
-  if (!keyspace.ok()) {
-    return keyspace.status();
-  }
-  return IsQuorum(**keyspace)
+  ASSIGN_OR_RETURN(const auto keyspace, RequireKeyspace(view, name));
+  return IsQuorum(*keyspace)
              ? absl::OkStatus()
              : InvalidField("keyspace",
                             fmt::format("{} has replication = raft, whose log keeps replicas in "

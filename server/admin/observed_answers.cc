@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "common/status_macros.h"
 #include "fmt/format.h"
 #include "proto/error_detail.h"
 #include "proto/keyspace_settings.h"
@@ -22,17 +23,14 @@ constexpr size_t kConflictBytesMax = size_t{4} << 20;
 absl::StatusOr<kv::v1::ListConflictsResponse> ConflictsAnswerOf(
     const ClusterView& view, const kv::v1::ListConflictsRequest& request, const ConflictLog& log,
     MonotonicTime now) {
-  const auto keyspace = RequireKeyspace(view, request.keyspace());
-  if (!keyspace.ok()) {
-    return keyspace.status();
-  }
+  ASSIGN_OR_RETURN(const auto keyspace, RequireKeyspace(view, request.keyspace()));
   const std::vector<ConflictLog::Entry> all = log.List();
   kv::v1::ListConflictsResponse response;
   response.set_dropped(log.dropped());
   size_t bytes = 0;
   // Start with the newest, so that the oldest are dropped if not all fit.
   for (auto entry = all.rbegin(); entry != all.rend() && bytes < kConflictBytesMax; ++entry) {
-    if (view.group(entry->group).keyspace != *keyspace) {
+    if (view.group(entry->group).keyspace != keyspace) {
       continue;
     }
     kv::v1::LostValue& lost = *response.add_lost();
@@ -78,10 +76,7 @@ absl::StatusOr<kv::v1::GetLoadResponse> LoadAnswerOf(
 absl::StatusOr<kv::v1::GetSamplesResponse> SamplesAnswerOf(const ClusterView& view,
                                                            const kv::v1::GetSamplesRequest& request,
                                                            const RequestSampler& sampler) {
-  const auto keyspace = RequireKeyspace(view, request.keyspace());
-  if (!keyspace.ok()) {
-    return keyspace.status();
-  }
+  ASSIGN_OR_RETURN(const auto keyspace, RequireKeyspace(view, request.keyspace()));
   if (const uint32_t level = FeatureLevelIn(view.state()); level < kSamplingFrom) {
     return MakeError(kv::v1::REASON_NOT_AVAILABLE_YET, kv::v1::OUTCOME_NOT_DONE,
                      fmt::format("sampling needs feature level {} on all nodes; the cluster has {}",
@@ -90,7 +85,7 @@ absl::StatusOr<kv::v1::GetSamplesResponse> SamplesAnswerOf(const ClusterView& vi
   const Duration window =
       std::chrono::milliseconds(request.window_ms() == 0 ? UINT32_MAX : request.window_ms());
   RequestSampler::Listing listing =
-      sampler.List(**keyspace, std::min(window, RequestSampler::kWindowMax),
+      sampler.List(*keyspace, std::min(window, RequestSampler::kWindowMax),
                    request.samples_max() == 0 ? SIZE_MAX : request.samples_max());
   kv::v1::GetSamplesResponse response;
   response.set_node_id(view.self().value());

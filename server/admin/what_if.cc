@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "common/status_macros.h"
 #include "fmt/format.h"
 #include "proto/error_detail.h"
 #include "server/cluster/planning/balancing.h"
@@ -113,9 +114,7 @@ void SetRepair(const ClusterState& state, const NodeObservations& observed,
 
 absl::StatusOr<kv::v1::WhatIfResponse> WhatIf(const ClusterState& state, NodeObservations observed,
                                               const kv::v1::WhatIfRequest& request) {
-  if (absl::Status status = StopNodes(state, request, &observed); !status.ok()) {
-    return status;
-  }
+  RETURN_IF_ERROR(StopNodes(state, request, &observed));
   kv::v1::WhatIfResponse response;
   for (const auto& [node, replicas] : ReplicaCounts(state)) {
     if (!observed[node].IsAvailable()) {

@@ -5,6 +5,7 @@
 #include <string>
 #include <utility>
 
+#include "common/status_macros.h"
 #include "fmt/format.h"
 #include "proto/error_detail.h"
 #include "server/cluster/state/state_lookup.h"
@@ -102,9 +103,7 @@ MetaRecovery::Answer MetaRecovery::Advance(Call* call) {
 }
 
 MetaRecovery::Answer MetaRecovery::Decide(const ClusterView& view, Call* call) {
-  if (absl::Status refusal = Refusal(view, *call); !refusal.ok()) {
-    return refusal;
-  }
+  RETURN_IF_ERROR(Refusal(view, *call));
   const std::string waits_for = WaitsFor(view, *call);
   if (clock_->Now() + kRecoveryPollInterval >= call->deadline) {
     return MakeError(kv::v1::REASON_DEADLINE, kv::v1::OUTCOME_NOT_DONE,

@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "common/address.h"
+#include "common/status_macros.h"
 #include "common/text_parsing.h"
 #include "server/options/config_keys.h"
 #include "server/options/option_values.h"
@@ -222,12 +223,9 @@ absl::StatusOr<std::vector<std::string>> SwitchValues(const std::string& where,
 }
 
 absl::StatusOr<GivenOptions> FromConfig(const std::string& config, const std::string& source) {
-  auto keys = ReadConfigKeys(config, source);
-  if (!keys.ok()) {
-    return keys.status();
-  }
+  ASSIGN_OR_RETURN(auto keys, ReadConfigKeys(config, source));
   GivenOptions given;
-  for (ConfigKey& key : *keys) {
+  for (ConfigKey& key : keys) {
     const std::string where = fmt::format("{}:{}: {}", source, key.line, key.name);
     const OptionSpec* spec = FindOption(key.name);
     if (spec == nullptr) {
@@ -235,11 +233,8 @@ absl::StatusOr<GivenOptions> FromConfig(const std::string& config, const std::st
                                 where, AdviceOnOption(key.name, "")));
     }
     if (spec->value.empty()) {
-      auto values = SwitchValues(where, key.values);
-      if (!values.ok()) {
-        return values.status();
-      }
-      given[key.name] = {where, *std::move(values)};
+      ASSIGN_OR_RETURN(auto values, SwitchValues(where, key.values));
+      given[key.name] = {where, std::move(values)};
       continue;
     }
     if (key.name == "join") {
@@ -278,11 +273,8 @@ absl::StatusOr<GivenOptions> FromEnvironment(const Environment& environment,
     if (spec == nullptr) {
       ignored->push_back(variable);
     } else if (spec->value.empty()) {
-      auto values = SwitchValues(variable, {value});
-      if (!values.ok()) {
-        return values.status();
-      }
-      given[name] = {variable, *std::move(values)};
+      ASSIGN_OR_RETURN(auto values, SwitchValues(variable, {value}));
+      given[name] = {variable, std::move(values)};
     } else {
       given[name] = {variable, spec->repeatable ? SplitList(value) : std::vector{value}};
     }
@@ -298,23 +290,13 @@ absl::StatusOr<KvdCommand> Finish(const Arguments& arguments, const Environment&
   if (command.action != Action::kRun && command.action != Action::kCheckReady) {
     return command;
   }
-  auto from_config = FromConfig(config, source);
-  if (!from_config.ok()) {
-    return from_config.status();
-  }
-  auto from_environment = FromEnvironment(environment, &command.ignored_environment);
-  if (!from_environment.ok()) {
-    return from_environment.status();
-  }
-  auto options = Combine({*std::move(from_config), *std::move(from_environment), arguments.given});
-  if (!options.ok()) {
-    return options.status();
-  }
-  command.options = *std::move(options);
+  ASSIGN_OR_RETURN(auto from_config, FromConfig(config, source));
+  ASSIGN_OR_RETURN(auto from_environment,
+                   FromEnvironment(environment, &command.ignored_environment));
+  ASSIGN_OR_RETURN(command.options,
+                   Combine({std::move(from_config), std::move(from_environment), arguments.given}));
   if (command.action == Action::kRun) {
-    if (absl::Status status = CheckTogether(&command.options); !status.ok()) {
-      return status;
-    }
+    RETURN_IF_ERROR(CheckTogether(&command.options));
   }
   return command;
 }
@@ -334,22 +316,16 @@ std::pair<std::string, std::string> ConfigFile(const Arguments& arguments,
 absl::StatusOr<KvdCommand> ParseKvdOptions(const std::vector<std::string>& arguments,
                                            const Environment& environment,
                                            const std::string& config, const std::string& source) {
-  auto split = SplitArguments(arguments);
-  if (!split.ok()) {
-    return split.status();
-  }
-  return Finish(*split, environment, config, source);
+  ASSIGN_OR_RETURN(auto split, SplitArguments(arguments));
+  return Finish(split, environment, config, source);
 }
 
 absl::StatusOr<KvdCommand> ParseKvdCommandLine(const std::vector<std::string>& arguments,
                                                const Environment& environment) {
-  auto split = SplitArguments(arguments);
-  if (!split.ok()) {
-    return split.status();
-  }
-  const auto [named_by, path] = ConfigFile(*split, environment);
+  ASSIGN_OR_RETURN(auto split, SplitArguments(arguments));
+  const auto [named_by, path] = ConfigFile(split, environment);
   const bool reads =
-      split->action == KvdCommand::Action::kRun || split->action == KvdCommand::Action::kCheckReady;
+      split.action == KvdCommand::Action::kRun || split.action == KvdCommand::Action::kCheckReady;
   std::string config;
   if (reads && !path.empty()) {
     std::ifstream file(path);
@@ -359,7 +335,7 @@ absl::StatusOr<KvdCommand> ParseKvdCommandLine(const std::vector<std::string>& a
     }
     config.assign(std::istreambuf_iterator<char>(file), {});
   }
-  return Finish(*split, environment, config, path);
+  return Finish(split, environment, config, path);
 }
 
 std::vector<KvdSetting> SettingsOf(const KvdOptions& options, const NodeSize& size) {

@@ -4,6 +4,7 @@
 #include <chrono>
 #include <utility>
 
+#include "common/status_macros.h"
 #include "proto/error_detail.h"
 #include "server/exchange/request_sampler.h"
 #include "server/quorum/owner_client.h"
@@ -112,11 +113,8 @@ class ReadOperation : public std::enable_shared_from_this<ReadOperation> {
     united_ = SiblingSet();
     for (const OwnerReply& reply : replies) {
       if (reply.answer) {
-        auto set = SiblingSet::FromRecord(reply.answer->value());
-        if (!set.ok()) {
-          return set.status();
-        }
-        united_.Unite(*set);
+        ASSIGN_OR_RETURN(auto set, SiblingSet::FromRecord(reply.answer->value()));
+        united_.Unite(set);
       }
     }
     answer_.version = united_.seen().empty() ? Version() : united_.VersionIn(partition_.era);

@@ -8,6 +8,7 @@
 #include <string>
 #include <utility>
 
+#include "common/status_macros.h"
 #include "server/quorum/operation_parts.h"
 #include "server/quorum/owner_client.h"
 #include "server/quorum/verdict.h"
@@ -21,28 +22,19 @@ constexpr Duration kPageTimeout = std::chrono::seconds(1);
 constexpr Duration kPageRetryDelay = std::chrono::milliseconds(50);
 
 absl::Status UniteSiblings(const kv::v1::ScanEntry& other, kv::v1::ScanEntry* entry) {
-  auto set = SiblingSet::FromRecord(entry->value());
-  if (!set.ok()) {
-    return set.status();
-  }
-  const auto others = SiblingSet::FromRecord(other.value());
-  if (!others.ok()) {
-    return others.status();
-  }
-  set->Unite(*others);
+  ASSIGN_OR_RETURN(auto set, SiblingSet::FromRecord(entry->value()));
+  ASSIGN_OR_RETURN(const auto others, SiblingSet::FromRecord(other.value()));
+  set.Unite(others);
   const Version version = Version::FromBytes(entry->version()).value_or(Version());
-  entry->set_version(set->VersionIn(version.era()).ToBytes());
-  entry->set_value(set->ToRecord());
+  entry->set_version(set.VersionIn(version.era()).ToBytes());
+  entry->set_value(set.ToRecord());
   return absl::OkStatus();
 }
 
 // Returns false if the record holds no values.
 absl::StatusOr<bool> ShowSiblings(kv::v1::ScanEntry* entry) {
-  const auto set = SiblingSet::FromRecord(entry->value());
-  if (!set.ok()) {
-    return set.status();
-  }
-  std::vector<std::string> values = set->DistinctValues();
+  ASSIGN_OR_RETURN(const auto set, SiblingSet::FromRecord(entry->value()));
+  std::vector<std::string> values = set.DistinctValues();
   if (values.empty()) {
     return false;
   }
@@ -91,9 +83,7 @@ absl::StatusOr<PageAnswer> MergePages(std::vector<PageAnswer> pages, bool siblin
       }
       Newest& known = newest[entry.key()];
       if (siblings && known.entry != nullptr) {
-        if (absl::Status status = UniteSiblings(entry, known.entry); !status.ok()) {
-          return status;
-        }
+        RETURN_IF_ERROR(UniteSiblings(entry, known.entry));
       } else if (known.entry == nullptr || entry.version() > known.entry->version()) {
         known = {.entry = &entry,
                  .deleted = std::binary_search(page.deleted.begin(), page.deleted.end(),
@@ -102,11 +92,9 @@ absl::StatusOr<PageAnswer> MergePages(std::vector<PageAnswer> pages, bool siblin
     }
   }
   for (auto& [key, found] : newest) {
-    const auto there = siblings ? ShowSiblings(found.entry) : absl::StatusOr<bool>(!found.deleted);
-    if (!there.ok()) {
-      return there.status();
-    }
-    if (*there) {
+    ASSIGN_OR_RETURN(const auto there,
+                     siblings ? ShowSiblings(found.entry) : absl::StatusOr<bool>(!found.deleted));
+    if (there) {
       merged.entries.push_back(std::move(*found.entry));
     }
   }

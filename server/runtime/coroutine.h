@@ -21,6 +21,7 @@
 
 #include "absl/status/statusor.h"
 #include "common/executor.h"
+#include "common/status_macros.h"
 
 // Awaits the operand. If that fails, the calling coroutine returns the error.
 #define CO_TRY(...)                           \
@@ -28,15 +29,13 @@
     QUORATE_CO_AWAIT(co_result, __VA_ARGS__); \
   } while (false)
 // As CO_TRY, and moves the value into `target`, which may be a declaration.
-#define CO_ASSIGN(target, ...)                                         \
-  QUORATE_CO_AWAIT(QUORATE_CO_NAME(co_result, __LINE__), __VA_ARGS__); \
-  target = *std::move(QUORATE_CO_NAME(co_result, __LINE__))
+#define CO_ASSIGN(target, ...)                                      \
+  QUORATE_CO_AWAIT(QUORATE_JOIN(co_result, __LINE__), __VA_ARGS__); \
+  target = *std::move(QUORATE_JOIN(co_result, __LINE__))
 
-#define QUORATE_CO_PASTE(a, b) a##b
-#define QUORATE_CO_NAME(a, b) QUORATE_CO_PASTE(a, b)
-#define QUORATE_CO_AWAIT(result, ...)                       \
-  auto QUORATE_CO_NAME(result, _operand) = __VA_ARGS__;     \
-  auto result = co_await QUORATE_CO_NAME(result, _operand); \
+#define QUORATE_CO_AWAIT(result, ...)                    \
+  auto QUORATE_JOIN(result, _operand) = __VA_ARGS__;     \
+  auto result = co_await QUORATE_JOIN(result, _operand); \
   if (!result.ok()) co_return ::quorate::coroutine_internal::ErrorIn(result)
 
 namespace quorate {

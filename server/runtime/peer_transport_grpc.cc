@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "common/address.h"
+#include "common/status_macros.h"
 #include "server/runtime/peer_stream_grpc.h"
 #include "server/runtime/resolved_names.h"
 #include "server/runtime/tls/grpc_port.h"
@@ -162,11 +163,7 @@ GrpcPeerTransportImpl::~GrpcPeerTransportImpl() {
 }
 
 absl::Status GrpcPeerTransportImpl::Listen() {
-  auto port = ListenForPeers(options_);
-  if (!port.ok()) {
-    return port.status();
-  }
-  port_ = *std::move(port);
+  ASSIGN_OR_RETURN(port_, ListenForPeers(options_));
   grpc::ServerBuilder builder;
   builder.SetMaxReceiveMessageSize(static_cast<int>(options_.receive_bytes_max));
   // Ends what a vanished sender left open; the sending end looks for dead links more eagerly.
@@ -335,9 +332,7 @@ PeerTransportStats GrpcPeerTransportImpl::stats() const {
 absl::StatusOr<std::unique_ptr<GrpcPeerTransport>> GrpcPeerTransport::Start(
     const GrpcPeerTransportOptions& options, const Clock* clock) {
   auto transport = std::make_unique<GrpcPeerTransportImpl>(options, clock);
-  if (absl::Status status = transport->Listen(); !status.ok()) {
-    return status;
-  }
+  RETURN_IF_ERROR(transport->Listen());
   return transport;
 }
 

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "absl/container/flat_hash_set.h"
+#include "common/status_macros.h"
 #include "fmt/format.h"
 #include "proto/error_detail.h"
 #include "server/cluster/state/keyspace_policy.h"
@@ -129,15 +130,9 @@ uint64_t SequenceOf(const BatchRequest& request, int position) {
 }
 
 absl::Status CheckBatch(const BatchRequest& request, std::string_view what) {
-  if (absl::Status status = CheckReadHeader(request.header()); !status.ok()) {
-    return status;
-  }
-  if (absl::Status status = CheckWriteHeader(request.header()); !status.ok()) {
-    return status;
-  }
-  if (absl::Status status = CheckLinearizable(request.header(), what); !status.ok()) {
-    return status;
-  }
+  RETURN_IF_ERROR(CheckReadHeader(request.header()));
+  RETURN_IF_ERROR(CheckWriteHeader(request.header()));
+  RETURN_IF_ERROR(CheckLinearizable(request.header(), what));
   if (request.operations().empty() || request.operations_size() > kBatchOperationsMax) {
     return InvalidField("operations", fmt::format("must be 1..{}, not {}", kBatchOperationsMax,
                                                   request.operations_size()));

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "common/routing_key.h"
+#include "common/status_macros.h"
 #include "fmt/format.h"
 #include "proto/error_detail.h"
 #include "server/cluster/state/cluster_state.h"
@@ -132,19 +133,13 @@ absl::StatusOr<NodeKeyValueService::Admitted> NodeKeyValueService::Admit(
     return MakeError(kv::v1::REASON_DEADLINE, kv::v1::OUTCOME_NOT_DONE,
                      "the deadline had passed when the request arrived");
   }
-  auto view = context_->view->Served();
-  if (!view.ok()) {
-    return view.status();
-  }
-  admitted.view = *std::move(view);
+  ASSIGN_OR_RETURN(admitted.view, context_->view->Served());
   const auto keyspace = KeyspaceOfRequest(*admitted.view, header);
   if (!keyspace.ok()) {
     return context_->UnlessStale(keyspace.status(), *admitted.view);
   }
   admitted.keyspace = *keyspace;
-  if (absl::Status status = CheckEras(header.session_token(), **keyspace); !status.ok()) {
-    return status;
-  }
+  RETURN_IF_ERROR(CheckEras(header.session_token(), **keyspace));
   // A session has no token before its first answer, which gives it one.
   if (header.has_session_token() ||
       ReadModeOf(header, (*keyspace)->policy()) == kv::v1::READ_MODE_SESSION) {
@@ -160,11 +155,8 @@ absl::StatusOr<NodeKeyValueService::Admitted> NodeKeyValueService::AdmitKey(
   if (!admitted.ok()) {
     return admitted;
   }
-  const auto placement = RouteKey(*admitted->view, *admitted->keyspace, header, key);
-  if (!placement.ok()) {
-    return placement.status();
-  }
-  admitted->placement = *placement;
+  ASSIGN_OR_RETURN(admitted->placement,
+                   RouteKey(*admitted->view, *admitted->keyspace, header, key));
   if (call.trace != nullptr) {
     call.trace->routed = true;
     call.trace->group = admitted->group();
@@ -173,13 +165,8 @@ absl::StatusOr<NodeKeyValueService::Admitted> NodeKeyValueService::AdmitKey(
   }
   // Reads may be served at once.
   if (use == Use::kWrite) {
-    if (absl::Status epoch = CheckPolicyEpoch(header, *admitted->keyspace); !epoch.ok()) {
-      return epoch;
-    }
-    if (absl::Status reserved = ReservePartitionShare(call.ticket, admitted->group());
-        !reserved.ok()) {
-      return reserved;
-    }
+    RETURN_IF_ERROR(CheckPolicyEpoch(header, *admitted->keyspace));
+    RETURN_IF_ERROR(ReservePartitionShare(call.ticket, admitted->group()));
   }
   return admitted;
 }
@@ -434,9 +421,7 @@ void NodeKeyValueService::Handle(const CallContext& call, const kv::v1::Transact
 absl::StatusOr<ScanPlan> NodeKeyValueService::PlanScan(const Admitted& admitted,
                                                        const kv::v1::ScanRequest& request,
                                                        uint64_t bounds_hash) const {
-  if (absl::Status mode = CheckQuorumMode(admitted, request.header(), /*scans=*/true); !mode.ok()) {
-    return mode;
-  }
+  RETURN_IF_ERROR(CheckQuorumMode(admitted, request.header(), /*scans=*/true));
   const kv::v1::Keyspace& keyspace = *admitted.keyspace;
   ScanPlan plan;
   plan.view = admitted.view;
@@ -453,11 +438,8 @@ absl::StatusOr<ScanPlan> NodeKeyValueService::PlanScan(const Admitted& admitted,
         "reverse", fmt::format("feature level {} (the cluster has {})", kReverseFrom, level));
   }
   if (!request.page_token().empty()) {
-    auto last_key = DecodeScanToken(bounds_hash, request.page_token());
-    if (!last_key.ok()) {
-      return last_key.status();
-    }
-    plan.order.ResumeAfterKey(*last_key, &plan);
+    ASSIGN_OR_RETURN(auto last_key, DecodeScanToken(bounds_hash, request.page_token()));
+    plan.order.ResumeAfterKey(last_key, &plan);
   }
   if (!plan.end.empty() && plan.begin >= plan.end) {
     return plan;  // of no partition: an empty page

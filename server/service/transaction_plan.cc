@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "common/routing_key.h"
+#include "common/status_macros.h"
 #include "fmt/format.h"
 #include "proto/error_detail.h"
 #include "proto/key_value_methods.h"
@@ -33,16 +34,11 @@ absl::StatusOr<kv::v1::BatchRequest> CheckedAsBatch(const kv::v1::TransactReques
   batch.set_atomic(true);
   *batch.mutable_operations() = request.operations();
   for (int i = 0; i < request.operations_size(); ++i) {
-    const absl::Status named = CheckKeyspaceName(fmt::format("operations[{}].keyspace", i),
-                                                 KeyspaceOf(request, request.operations(i)));
-    if (!named.ok()) {
-      return named;
-    }
+    RETURN_IF_ERROR(CheckKeyspaceName(fmt::format("operations[{}].keyspace", i),
+                                      KeyspaceOf(request, request.operations(i))));
     batch.mutable_operations(i)->clear_keyspace();
   }
-  if (absl::Status valid = CheckBatch(batch, "transactions"); !valid.ok()) {
-    return valid;
-  }
+  RETURN_IF_ERROR(CheckBatch(batch, "transactions"));
   return batch;
 }
 
@@ -83,10 +79,7 @@ TransactionPlan::Part& PartOf(const kv::v1::Keyspace& keyspace, std::string_view
 
 absl::StatusOr<TransactionPlan> PlanTransaction(const ClusterView& view,
                                                 const kv::v1::TransactRequest& request) {
-  auto batch = CheckedAsBatch(request);
-  if (!batch.ok()) {
-    return batch.status();
-  }
+  ASSIGN_OR_RETURN(auto batch, CheckedAsBatch(request));
   if (const uint32_t level = FeatureLevelIn(view.state()); level < kTransactionsFrom) {
     return NotAvailableYet("operations", fmt::format("feature level {} (the cluster has {})",
                                                      kTransactionsFrom, level));
@@ -96,25 +89,21 @@ absl::StatusOr<TransactionPlan> PlanTransaction(const ClusterView& view,
   for (int i = 0; i < request.operations_size(); ++i) {
     const kv::v1::BatchOperation& operation = request.operations(i);
     const auto keyspace = RequireKeyspace(view, KeyspaceOf(request, operation));
-    const absl::Status allowed =
-        keyspace.ok() ? CheckInKeyspace(*batch, i, **keyspace) : keyspace.status();
-    if (!allowed.ok()) {
-      return allowed;
-    }
+    RETURN_IF_ERROR(keyspace.ok() ? CheckInKeyspace(batch, i, **keyspace) : keyspace.status());
     TransactionPlan::Part& part = PartOf(**keyspace, KeyOf(operation), &plan);
     if (PermissionForStep(operation) != Permission::kRead) {
       const auto [first, is_new] = written.try_emplace({part.group, KeyOf(operation)}, i);
       if (!is_new) {
         const std::string why = fmt::format(
             "is written twice in a transaction, first by operations[{}]", first->second);
-        return ErrorOfOperation(*batch, i, InvalidField("key", why));
+        return ErrorOfOperation(batch, i, InvalidField("key", why));
       }
       plan.writes = part.writes = true;
-      plan.writes_other_keyspace |= (*keyspace)->name() != batch->header().keyspace();
+      plan.writes_other_keyspace |= (*keyspace)->name() != batch.header().keyspace();
     }
     plan.gets.push_back(operation.has_get());
     *part.batch.add_steps() =
-        StepOf(std::move(*batch->mutable_operations(i)), i, (*keyspace)->policy());
+        StepOf(std::move(*batch.mutable_operations(i)), i, (*keyspace)->policy());
   }
   if (plan.writes && request.header().has_request_id()) {
     plan.request_id = request.header().request_id();

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <string>
 
+#include "common/status_macros.h"
 #include "fmt/format.h"
 #include "proto/error_detail.h"
 #include "server/cluster/state/keyspace_policy.h"
@@ -15,9 +16,7 @@ constexpr size_t kVersionBytes = 16;
 constexpr uint32_t kPageBytesMax = 4u << 20;
 
 absl::Status CheckHeader(const kv::v1::RequestHeader& header) {
-  if (absl::Status status = CheckKeyspaceName("header.keyspace", header.keyspace()); !status.ok()) {
-    return status;
-  }
+  RETURN_IF_ERROR(CheckKeyspaceName("header.keyspace", header.keyspace()));
   if (header.timeout_ms() > kTimeoutMsMax) {
     return InvalidField("header.timeout_ms", fmt::format("must be at most {}, not {}",
                                                          kTimeoutMsMax, header.timeout_ms()));
@@ -174,18 +173,12 @@ absl::Status CheckTouchTtl(bool given, const kv::v1::KeyspacePolicy& policy) {
 }
 
 absl::Status CheckScan(const kv::v1::ScanRequest& request) {
-  if (absl::Status status = CheckReadHeader(request.header()); !status.ok()) {
-    return status;
-  }
+  RETURN_IF_ERROR(CheckReadHeader(request.header()));
   if (request.header().read_mode() == kv::v1::READ_MODE_SESSION) {
     return InvalidField("header.read_mode", "is for gets; a scan is linearizable, bounded or any");
   }
-  if (absl::Status status = CheckOutOfSession(request.header(), "scans"); !status.ok()) {
-    return status;
-  }
-  if (absl::Status status = CheckRange(request); !status.ok()) {
-    return status;
-  }
+  RETURN_IF_ERROR(CheckOutOfSession(request.header(), "scans"));
+  RETURN_IF_ERROR(CheckRange(request));
   if (request.page_bytes() > kPageBytesMax) {
     return InvalidField("page_bytes", fmt::format("must be at most {}, not {}", kPageBytesMax,
                                                   request.page_bytes()));

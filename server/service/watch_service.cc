@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "common/status_macros.h"
 #include "fmt/format.h"
 #include "proto/error_detail.h"
 #include "server/cluster/state/cluster_state.h"
@@ -78,9 +79,7 @@ absl::StatusOr<uint64_t> NodeWatchService::Open(const kv::v1::WatchRequest& requ
   if (!keyspace.ok()) {
     return context_->UnlessStale(keyspace.status(), view);
   }
-  if (absl::Status status = RequireWatches(view, **keyspace); !status.ok()) {
-    return status;
-  }
+  RETURN_IF_ERROR(RequireWatches(view, **keyspace));
   auto plan = PlanWatch(view.state().cluster_id(), **keyspace, request);
   return plan.ok() ? watches_->Open(*std::move(plan)) : plan.status();
 }

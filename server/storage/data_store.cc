@@ -9,6 +9,7 @@
 #include <chrono>
 #include <utility>
 
+#include "common/status_macros.h"
 #include "raft/check.h"
 #include "server/storage/byte_codec.h"
 #include "server/storage/disk_space.h"
@@ -157,11 +158,7 @@ absl::StatusOr<std::unique_ptr<DataStore>> DataStore::Open(const StoreOptions& o
     options.space->Configure(DiskSpace::Store::kData, &rocks);
   }
   rocks.listeners.push_back(std::make_shared<FlushListener>(store->marks_));
-  auto db = OpenRocks(rocks, options.path);
-  if (!db.ok()) {
-    return db.status();
-  }
-  store->db_ = *std::move(db);
+  ASSIGN_OR_RETURN(store->db_, OpenRocks(rocks, options.path));
   if (absl::Status status = store->ClearStage(); !status.ok()) {
     return AdviseIfDamaged(status);
   }
@@ -175,14 +172,11 @@ DataStore::~DataStore() = default;
 
 absl::Status DataStore::CheckFormat(const std::string& path) {
   const std::string key = RecordKey(kStoreRecords, RecordKind::kMeta, kDataStoreFormatName);
-  auto stored = GetRecord(key);
-  if (!stored.ok()) {
-    return stored.status();
-  }
+  ASSIGN_OR_RETURN(auto stored, GetRecord(key));
   const std::string newest = fmt::format("data {}", kDataStoreFormat);
-  if (stored->has_value()) {
-    absl::Status known = CheckFormatText(**stored, "data", kDataStoreFormat, path);
-    if (!known.ok() || **stored == newest) {
+  if (stored.has_value()) {
+    absl::Status known = CheckFormatText(*stored, "data", kDataStoreFormat, path);
+    if (!known.ok() || *stored == newest) {
       return known;
     }
     return WriteFormat(key, newest,
@@ -308,11 +302,8 @@ absl::StatusOr<DataPage> DataStore::ReadPage(const DataSnapshot& snapshot, Repli
     if (page.EndsAfterDeleted()) {
       const std::string key = stopped->substr(kRecordPrefixSize);
       // This key itself may be there, and is then the page's next entry.
-      const auto left = GetBy(options, replica, key);
-      if (!left.ok()) {
-        return left.status();
-      }
-      if (!left->has_value()) {
+      ASSIGN_OR_RETURN(const auto left, GetBy(options, replica, key));
+      if (!left.has_value()) {
         return page.TakeThrough(key);
       }
     }
@@ -359,9 +350,7 @@ absl::StatusOr<ReplicaChecksum> DataStore::Checksum(const DataSnapshot& snapshot
                                                     ReplicaId replica) const {
   ChecksumProgress progress;
   while (!progress.complete) {
-    if (absl::Status status = AddToChecksum(snapshot, replica, &progress); !status.ok()) {
-      return status;
-    }
+    RETURN_IF_ERROR(AddToChecksum(snapshot, replica, &progress));
   }
   return progress.sum;
 }
@@ -411,20 +400,15 @@ absl::Status DataStore::AddToChecksum(const DataSnapshot& snapshot, ReplicaId re
 
 absl::StatusOr<std::optional<internal::v1::ReplicaMeta>> DataStore::LoadMeta(
     ReplicaId replica) const {
-  auto bytes = GetRecord(RecordKey(replica, RecordKind::kMeta, kReplicaMetaName));
-  if (!bytes.ok()) {
-    return bytes.status();
-  }
-  if (!bytes->has_value()) {
+  ASSIGN_OR_RETURN(auto bytes, GetRecord(RecordKey(replica, RecordKind::kMeta, kReplicaMetaName)));
+  if (!bytes.has_value()) {
     return std::nullopt;
   }
-  auto meta = ParseRecord<internal::v1::ReplicaMeta>(**bytes, replica, "applied index");
-  if (!meta.ok()) {
-    return meta.status();
-  }
+  ASSIGN_OR_RETURN(auto meta,
+                   ParseRecord<internal::v1::ReplicaMeta>(*bytes, replica, "applied index"));
   // Otherwise an idle replica's log could not be truncated after a restart.
-  marks_->FoundStored(replica, meta->applied_index());
-  return *std::move(meta);
+  marks_->FoundStored(replica, meta.applied_index());
+  return meta;
 }
 
 absl::StatusOr<std::vector<StoredRequestRow>> DataStore::LoadRequestRows(ReplicaId replica,
@@ -433,20 +417,15 @@ absl::StatusOr<std::vector<StoredRequestRow>> DataStore::LoadRequestRows(Replica
   RangeIterator it(db_.get(), RecordKindEnd(replica, RecordKind::kDedup), nullptr,
                    /*whole_range=*/true);
   for (it.Seek(RecordKey(replica, RecordKind::kDedup, "")); it->Valid(); it->Next()) {
-    auto record =
-        ParseRecord<internal::v1::RequestRows>(it.value(), replica, "deduplication table");
-    if (!record.ok()) {
-      return record.status();
+    ASSIGN_OR_RETURN(auto record, ParseRecord<internal::v1::RequestRows>(it.value(), replica,
+                                                                         "deduplication table"));
+    if (record.rows().empty()) {  // of format 1: the row itself
+      ASSIGN_OR_RETURN(auto row, ParseRecord<internal::v1::RequestRow>(it.value(), replica,
+                                                                       "deduplication table"));
+      *record.add_rows() = std::move(row);
     }
-    if (record->rows().empty()) {  // of format 1: the row itself
-      auto row = ParseRecord<internal::v1::RequestRow>(it.value(), replica, "deduplication table");
-      if (!row.ok()) {
-        return row.status();
-      }
-      *record->add_rows() = *std::move(row);
-    }
-    const uint64_t number = record->rows(0).index();
-    for (internal::v1::RequestRow& row : *record->mutable_rows()) {
+    const uint64_t number = record.rows(0).index();
+    for (internal::v1::RequestRow& row : *record.mutable_rows()) {
       if (row.index() >= from) {
         rows.push_back({.row = std::move(row), .record = number});
       }
@@ -460,11 +439,8 @@ absl::StatusOr<std::vector<StoredRequestRow>> DataStore::LoadRequestRows(Replica
 
 absl::StatusOr<internal::v1::TransactionRecord> DataStore::LoadTransaction(ReplicaId replica,
                                                                            uint64_t index) const {
-  const auto bytes = GetRecord(TransactionKey(replica, index));
-  if (!bytes.ok()) {
-    return bytes.status();
-  }
-  return ParseRecord<internal::v1::TransactionRecord>(bytes->value_or(""), replica, "transactions");
+  ASSIGN_OR_RETURN(const auto bytes, GetRecord(TransactionKey(replica, index)));
+  return ParseRecord<internal::v1::TransactionRecord>(bytes.value_or(""), replica, "transactions");
 }
 
 absl::StatusOr<std::string> DataStore::LoadClusterState(ReplicaId replica) const {

@@ -3,6 +3,7 @@
 #include <memory>
 #include <utility>
 
+#include "common/status_macros.h"
 #include "server/storage/data_store.h"
 #include "server/storage/disk_space.h"
 #include "server/storage/envelope.h"
@@ -46,15 +47,12 @@ absl::StatusOr<ReplicaSample> SampleOfRange(rocksdb::DB* db, const std::string& 
        it->Valid() && sample.keys < bounds.keys_max && bytes_read < bounds.bytes_max &&
        !(bounds.cancelled != nullptr && *bounds.cancelled);
        backwards ? it->Prev() : it->Next()) {
-    const auto envelope = DecodeEnvelope(it->value().ToStringView());
-    if (!envelope.ok()) {
-      return envelope.status();
-    }
+    ASSIGN_OR_RETURN(const auto envelope, DecodeEnvelope(it->value().ToStringView()));
     ++records_read;
     bytes_read += it->key().size() + it->value().size();
-    if (!envelope->deleted && (envelope->expiry_us == 0 || envelope->expiry_us > bounds.now_us)) {
+    if (!envelope.deleted && (envelope.expiry_us == 0 || envelope.expiry_us > bounds.now_us)) {
       ++sample.keys;
-      sample.bytes += it->key().size() - kRecordPrefixSize + envelope->value.size();
+      sample.bytes += it->key().size() - kRecordPrefixSize + envelope.value.size();
     }
   }
   // Incomplete means that it stopped among deleted keys, with no evidence of live keys beyond.

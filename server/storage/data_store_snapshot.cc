@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "common/status_macros.h"
 #include "server/storage/data_store.h"
 #include "server/storage/key_format.h"
 #include "server/storage/replica_snapshot.h"
@@ -72,11 +73,8 @@ absl::Status DataStore::ClearStage() const {
 }
 
 absl::StatusOr<std::unique_ptr<SnapshotReader>> DataStore::ReadReplica(ReplicaId replica) const {
-  const auto meta = LoadMeta(replica);
-  if (!meta.ok()) {
-    return meta.status();
-  }
-  if (!meta->has_value()) {
+  ASSIGN_OR_RETURN(const auto meta, LoadMeta(replica));
+  if (!meta.has_value()) {
     return absl::NotFoundError(fmt::format("replica {} has no data yet", replica.value()));
   }
   return std::make_unique<SnapshotReader>(db_.get(), Snapshot(), replica);
@@ -97,9 +95,7 @@ absl::StatusOr<std::unique_ptr<StagedSnapshot>> DataStore::StageSnapshot(Replica
   // installed.
   auto staged = std::make_unique<StagedSnapshot>(
       rocks, fmt::format("{}/{}-{}", folder, replica.value(), ++staged_), replica, options_.space);
-  if (absl::Status status = staged->Begin(); !status.ok()) {
-    return status;
-  }
+  RETURN_IF_ERROR(staged->Begin());
   return staged;
 }
 

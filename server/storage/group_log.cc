@@ -9,6 +9,7 @@
 #include <string>
 #include <utility>
 
+#include "common/status_macros.h"
 #include "raft/check.h"
 #include "raft/configuration.h"
 #include "raft/lives.h"
@@ -110,9 +111,7 @@ absl::Status GroupLog::CheckRange(LogIndex first, LogIndex last) const {
 absl::StatusOr<Term> GroupLog::TermAt(LogIndex index) const {
   MutexLock lock(&mutex_);
   if (index != start_.index) {
-    if (absl::Status status = CheckRange(index, index); !status.ok()) {
-      return status;
-    }
+    RETURN_IF_ERROR(CheckRange(index, index));
   }
   return StoredTermAt(index);
 }
@@ -139,9 +138,7 @@ absl::StatusOr<std::vector<Entry>> GroupLog::Entries(LogIndex first, LogIndex la
       MutexLock lock(&mutex_);
       // In each round: while the disk was read without the lock, the log may have been cut, and the
       // cache have lost what was to come from it.
-      if (absl::Status status = CheckRange(first, last); !status.ok()) {
-        return status;
-      }
+      RETURN_IF_ERROR(CheckRange(first, last));
       if (!cache_.empty() && cache_.front().index <= next) {
         auto entry =
             cache_.begin() + static_cast<ptrdiff_t>(next.value() - cache_.front().index.value());
@@ -158,9 +155,7 @@ absl::StatusOr<std::vector<Entry>> GroupLog::Entries(LogIndex first, LogIndex la
       cut = fitting < disk_last;
       disk_last = std::min(disk_last, fitting);
     }
-    if (absl::Status status = ReadDisk(next, disk_last, &budget, &out); !status.ok()) {
-      return status;
-    }
+    RETURN_IF_ERROR(ReadDisk(next, disk_last, &budget, &out));
     next = disk_last.Next();
   }
   return out;
@@ -172,14 +167,11 @@ absl::Status GroupLog::ReadDisk(LogIndex first, LogIndex last, EntryBudget* budg
   LogIndex index = first;
   it.Seek(LogEntryKey(group_, first));
   for (; it->Valid() && it.key() == LogEntryKey(group_, index); it->Next(), index = index.Next()) {
-    absl::StatusOr<Entry> entry = DecodeEntry(group_, index, it.value());
-    if (!entry.ok()) {
-      return entry.status();
-    }
-    if (!budget->Take(*entry)) {
+    ASSIGN_OR_RETURN(Entry entry, DecodeEntry(group_, index, it.value()));
+    if (!budget->Take(entry)) {
       return absl::OkStatus();
     }
-    out->push_back(*std::move(entry));
+    out->push_back(std::move(entry));
     if (index == last) {
       return absl::OkStatus();
     }
@@ -201,30 +193,24 @@ absl::StatusOr<bool> GroupLog::LoadHead() {
   if (!found.ok()) {
     return StatusFromRocks(found, "read a log head");
   }
-  const auto head = DecodeLogHead(group_, bytes);
-  if (!head.ok()) {
-    return head.status();
-  }
-  if (head->replica != replica_) {
+  ASSIGN_OR_RETURN(const auto head, DecodeLogHead(group_, bytes));
+  if (head.replica != replica_) {
     return absl::FailedPreconditionError(
         fmt::format("group {}: the stored log belongs to incarnation {}, not {}", group_.value(),
-                    head->replica.value(), replica_.value()));
+                    head.replica.value(), replica_.value()));
   }
-  head_stored_ = head->configuration.has_value();
+  head_stored_ = head.configuration.has_value();
   MutexLock lock(&mutex_);
-  start_.index = head->compacted_index;
-  start_.term = head->compacted_term;
+  start_.index = head.compacted_index;
+  start_.term = head.compacted_term;
   if (head_stored_) {
-    start_.configuration = *head->configuration;
+    start_.configuration = *head.configuration;
   }
   return true;
 }
 
 absl::Status GroupLog::Load(uint64_t life, bool all_synced, rocksdb::WriteBatch* batch) {
-  const auto has_head = LoadHead();
-  if (!has_head.ok()) {
-    return has_head.status();
-  }
+  ASSIGN_OR_RETURN(const auto has_head, LoadHead());
   std::string bytes;
   const rocksdb::Status found =
       db_->Get(rocksdb::ReadOptions(), LogRecordKey(group_, LogRecordKind::kHardState), &bytes);
@@ -232,22 +218,16 @@ absl::Status GroupLog::Load(uint64_t life, bool all_synced, rocksdb::WriteBatch*
     return StatusFromRocks(found, "read a hard state");
   }
   if (found.ok()) {
-    const auto hard_state = DecodeHardState(group_, bytes);
-    if (!hard_state.ok()) {
-      return hard_state.status();
-    }
-    initial_hard_state_ = *hard_state;
+    ASSIGN_OR_RETURN(initial_hard_state_, DecodeHardState(group_, bytes));
   }
   const bool new_life = life > initial_hard_state_.life;
-  if (absl::Status status = LoadEntries(new_life && !all_synced ? batch : nullptr); !status.ok()) {
-    return status;
-  }
+  RETURN_IF_ERROR(LoadEntries(new_life && !all_synced ? batch : nullptr));
   // Whatever is written first of a group brings the head along (Encode, BeginLife).
-  if (!*has_head && (found.ok() || LastIndex() > Start().index)) {
+  if (!has_head && (found.ok() || LastIndex() > Start().index)) {
     return absl::DataLossError(fmt::format("group {}: the log's head is missing", group_.value()));
   }
   if (new_life) {
-    BeginLife(life, /*whole=*/!*has_head || all_synced, batch);
+    BeginLife(life, /*whole=*/!has_head || all_synced, batch);
   }
   return absl::OkStatus();
 }
@@ -293,23 +273,20 @@ absl::Status GroupLog::LoadEntries(rocksdb::WriteBatch* cut) {
       return absl::DataLossError(
           fmt::format("group {}: log entry {} is missing", group_.value(), index.value()));
     }
-    const auto entry = DecodeEntry(group_, index, it.value());
-    if (!entry.ok()) {
-      return entry.status();
-    }
-    if (entry->term < last_term) {
+    ASSIGN_OR_RETURN(const auto entry, DecodeEntry(group_, index, it.value()));
+    if (entry.term < last_term) {
       return absl::DataLossError(fmt::format("group {}: the term of log entry {} goes back",
                                              group_.value(), index.value()));
     }
-    if (term_runs_.empty() || entry->term != last_term) {
-      term_runs_.push_back({.first = index, .term = entry->term});
+    if (term_runs_.empty() || entry.term != last_term) {
+      term_runs_.push_back({.first = index, .term = entry.term});
     }
-    if (entry->kind == raft::EntryKind::kConfig) {
-      configurations_.push_back(*entry);
+    if (entry.kind == raft::EntryKind::kConfig) {
+      configurations_.push_back(entry);
     }
-    last_term = entry->term;
+    last_term = entry.term;
     last_index_ = index;
-    sizes_.Append(index, StoredEntrySize(*entry));
+    sizes_.Append(index, StoredEntrySize(entry));
   }
   encoded_first_ = start_.index.Next();
   encoded_last_ = last_index_;

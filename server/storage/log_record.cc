@@ -5,6 +5,7 @@
 #include <memory>
 #include <utility>
 
+#include "common/status_macros.h"
 #include "raft/check.h"
 #include "raft/configuration.h"
 #include "server/storage/byte_codec.h"
@@ -69,9 +70,7 @@ absl::StatusOr<SmallRecord> DecodeSmall(GroupId group, std::string_view bytes, u
   if (!reader.Read<1>(&record.format)) {
     return Damaged(group, what);
   }
-  if (absl::Status status = CheckFormat(group, record.format, known, what); !status.ok()) {
-    return status;
-  }
+  RETURN_IF_ERROR(CheckFormat(group, record.format, known, what));
   for (uint64_t& number : record.numbers) {
     if (!reader.Read<8>(&number)) {
       return Damaged(group, what);
@@ -110,22 +109,19 @@ std::string EncodeLogHead(GroupId group, const LogHead& head) {
 }
 
 absl::StatusOr<LogHead> DecodeLogHead(GroupId group, std::string_view bytes) {
-  const auto record = DecodeSmall(group, bytes, kLogHeadFormat, "log head");
-  if (!record.ok()) {
-    return record.status();
-  }
-  LogHead head{.replica = ReplicaId(record->numbers[0]),
-               .compacted_index = raft::LogIndex(record->numbers[1]),
-               .compacted_term = raft::Term(record->numbers[2]),
+  ASSIGN_OR_RETURN(const auto record, DecodeSmall(group, bytes, kLogHeadFormat, "log head"));
+  LogHead head{.replica = ReplicaId(record.numbers[0]),
+               .compacted_index = raft::LogIndex(record.numbers[1]),
+               .compacted_term = raft::Term(record.numbers[2]),
                .configuration = std::nullopt};
-  if (record->format < kLogHeadFormat) {
+  if (record.format < kLogHeadFormat) {
     return head;
   }
   head.configuration.emplace();
-  if (record->rest.empty()) {
+  if (record.rest.empty()) {
     return head;
   }
-  auto members = raft::DecodeConfiguration(record->rest);
+  auto members = raft::DecodeConfiguration(record.rest);
   if (!members.ok()) {
     return Damaged(group, "log head");
   }
@@ -148,17 +144,14 @@ std::string EncodeHardState(GroupId group, const raft::HardState& state) {
 }
 
 absl::StatusOr<raft::HardState> DecodeHardState(GroupId group, std::string_view bytes) {
-  const auto record = DecodeSmall(group, bytes, kHardStateFormat, "hard state");
-  if (!record.ok()) {
-    return record.status();
-  }
-  raft::HardState state{.term = raft::Term(record->numbers[0]),
-                        .voted_for = ReplicaId(record->numbers[1]),
-                        .commit = raft::LogIndex(record->numbers[2])};
-  if (record->format < kHardStateFormat) {
+  ASSIGN_OR_RETURN(const auto record, DecodeSmall(group, bytes, kHardStateFormat, "hard state"));
+  raft::HardState state{.term = raft::Term(record.numbers[0]),
+                        .voted_for = ReplicaId(record.numbers[1]),
+                        .commit = raft::LogIndex(record.numbers[2])};
+  if (record.format < kHardStateFormat) {
     return state;
   }
-  ByteReader reader(record->rest);
+  ByteReader reader(record.rest);
   const bool whole = reader.Read<8>(&state.life) && reader.Read<8>(&state.cured);
   if (!whole || !reader.rest().empty() || state.life == 0 || state.cured > state.life) {
     return Damaged(group, "hard state");
@@ -206,9 +199,7 @@ absl::StatusOr<raft::Entry> DecodeEntry(GroupId group, raft::LogIndex index,
   uint64_t kind = 0;
   uint64_t term = 0;
   QUORATE_CHECK(reader.Read<1>(&format) && reader.Read<1>(&kind) && reader.Read<8>(&term));
-  if (absl::Status status = CheckFormat(group, format, kLogRecordFormat, what); !status.ok()) {
-    return status;
-  }
+  RETURN_IF_ERROR(CheckFormat(group, format, kLogRecordFormat, what));
   if (kind > static_cast<uint64_t>(raft::EntryKind::kConfig)) {
     return Damaged(group, what);
   }

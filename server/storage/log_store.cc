@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "common/status_macros.h"
 #include "raft/check.h"
 #include "server/runtime/log.h"
 #include "server/storage/byte_codec.h"
@@ -64,39 +65,28 @@ absl::StatusOr<std::unique_ptr<LogStore>> LogStore::Open(const StoreOptions& opt
   }
   store->manifest_ = std::make_unique<ManifestMark>(rocks.env, options.path,
                                                     NodeRecordKey(kManifestName), kManifestName);
-  if (absl::Status status = store->manifest_->Verdict(); !status.ok()) {
-    return status;
-  }
+  RETURN_IF_ERROR(store->manifest_->Verdict());
   store->manifest_->Watch(&rocks);
   auto db = OpenRocks(rocks, options.path);
   // Before RocksDB's own error, which only says that a record of its log was refused.
-  if (absl::Status status = store->manifest_->Verdict(); !status.ok()) {
-    return status;
-  }
+  RETURN_IF_ERROR(store->manifest_->Verdict());
   if (!db.ok()) {
     return db.status();
   }
   store->db_ = *std::move(db);
   store->lost_writes_.emplace(options.env != nullptr ? options.env : rocksdb::Env::Default(),
                               options.path);
-  if (absl::Status status = store->CheckFormat(options.path); !status.ok()) {
-    return status;
-  }
-  if (absl::Status status = store->LoadDurableBatch(); !status.ok()) {
-    return status;
-  }
+  RETURN_IF_ERROR(store->CheckFormat(options.path));
+  RETURN_IF_ERROR(store->LoadDurableBatch());
   return store;
 }
 
 LogStore::~LogStore() = default;
 
 absl::Status LogStore::CheckFormat(const std::string& path) {
-  const auto stored = GetNodeRecord(kLogStoreFormatName);
-  if (!stored.ok()) {
-    return stored.status();
-  }
-  if (stored->has_value()) {
-    return CheckFormatText(**stored, "log", kLogStoreFormat, path);
+  ASSIGN_OR_RETURN(const auto stored, GetNodeRecord(kLogStoreFormatName));
+  if (stored.has_value()) {
+    return CheckFormatText(*stored, "log", kLogStoreFormat, path);
   }
   std::unique_ptr<rocksdb::Iterator> all(db_->NewIterator(rocksdb::ReadOptions()));
   all->SeekToFirst();
@@ -112,15 +102,12 @@ absl::Status LogStore::CheckFormat(const std::string& path) {
 }
 
 absl::Status LogStore::LoadDurableBatch() {
-  const auto stored = GetNodeRecord(kBatchName);
-  if (!stored.ok()) {
-    return stored.status();
-  }
-  if (!stored->has_value()) {
+  ASSIGN_OR_RETURN(const auto stored, GetNodeRecord(kBatchName));
+  if (!stored.has_value()) {
     return absl::OkStatus();
   }
   uint64_t number = 0;
-  ByteReader reader(**stored);
+  ByteReader reader(*stored);
   if (!reader.Read<8>(&number)) {
     return absl::DataLossError("damaged node record: batch");
   }
@@ -148,9 +135,7 @@ absl::StatusOr<std::shared_ptr<GroupLog>> LogStore::OpenGroup(GroupId group, Rep
   MutexLock lock(&write_mutex_);
   if (new_life.Count() > 0) {
     // If no entry can have been lost, this needs no fsync: the next start would just repeat it.
-    if (absl::Status status = Write(new_life, /*sync=*/!all_synced); !status.ok()) {
-      return status;
-    }
+    RETURN_IF_ERROR(Write(new_life, /*sync=*/!all_synced));
   }
   const bool inserted = groups_.emplace(group, log).second;
   QUORATE_CHECK(inserted, "a group is opened once") << group.value();
@@ -164,9 +149,7 @@ absl::Status LogStore::Health() const {
 
 absl::Status LogStore::Write(rocksdb::WriteBatch& batch, bool sync) {
   StopPerfCounting();
-  if (absl::Status status = Health(); !status.ok()) {
-    return status;
-  }
+  RETURN_IF_ERROR(Health());
   rocksdb::WriteOptions options;
   options.sync = sync;
   if (sync) {
@@ -197,9 +180,7 @@ absl::Status LogStore::Append(absl::Span<const LogAppend> appends) {
   MutexLock lock(&write_mutex_);
   // Not left to Write, which is not reached where there is nothing to write: whoever waits for
   // earlier appends must hear that they failed.
-  if (absl::Status status = Health(); !status.ok()) {
-    return status;
-  }
+  RETURN_IF_ERROR(Health());
   rocksdb::WriteBatch batch(BatchBytesOf(appends));
   bool sync = false;
   size_t range_deletions = 0;
@@ -218,9 +199,7 @@ absl::Status LogStore::Append(absl::Span<const LogAppend> appends) {
   if (sync) {
     PutBatchNumber(number, &batch);
   }
-  if (absl::Status status = Write(batch, sync); !status.ok()) {
-    return status;
-  }
+  RETURN_IF_ERROR(Write(batch, sync));
   // Publish the number only after the fsync. If a crash could undo it, peers would report a disk
   // rollback.
   durable_batch_ = number;
@@ -235,9 +214,7 @@ absl::Status LogStore::Sync() {
   const uint64_t number = durable_batch_.load() + 1;
   rocksdb::WriteBatch batch;
   PutBatchNumber(number, &batch);
-  if (absl::Status status = Write(batch, /*sync=*/true); !status.ok()) {
-    return status;
-  }
+  RETURN_IF_ERROR(Write(batch, /*sync=*/true));
   durable_batch_ = number;
   return absl::OkStatus();
 }
@@ -326,34 +303,25 @@ absl::StatusOr<std::optional<LogHead>> LogStore::ReadHead(GroupId group) const {
   if (!found.ok()) {
     return StatusFromRocks(found, "read a log head");
   }
-  auto head = DecodeLogHead(group, bytes);
-  if (!head.ok()) {
-    return head.status();
-  }
-  return *std::move(head);
+  ASSIGN_OR_RETURN(auto head, DecodeLogHead(group, bytes));
+  return head;
 }
 
 absl::StatusOr<ReplicaId> LogStore::OwnerOf(GroupId group) const {
-  const auto head = ReadHead(group);
-  if (!head.ok()) {
-    return head.status();
-  }
-  return head->has_value() ? (*head)->replica : ReplicaId();
+  ASSIGN_OR_RETURN(const auto head, ReadHead(group));
+  return head.has_value() ? head->replica : ReplicaId();
 }
 
 absl::Status LogStore::ReassignGroup(GroupId group, ReplicaId to) {
   MutexLock lock(&write_mutex_);
   Forget(group);
-  auto head = ReadHead(group);
-  if (!head.ok()) {
-    return head.status();
-  }
-  if (!head->has_value()) {
+  ASSIGN_OR_RETURN(auto head, ReadHead(group));
+  if (!head.has_value()) {
     return absl::NotFoundError("there is no log");
   }
-  (*head)->replica = to;
+  head->replica = to;
   rocksdb::WriteBatch batch;
-  batch.Put(LogRecordKey(group, LogRecordKind::kHead), EncodeLogHead(group, **head));
+  batch.Put(LogRecordKey(group, LogRecordKind::kHead), EncodeLogHead(group, *head));
   return Write(batch, /*sync=*/true);
 }
 
@@ -363,9 +331,7 @@ absl::Status LogStore::DestroyGroup(GroupId group) {
   Forget(group);
   rocksdb::WriteBatch batch;
   batch.DeleteRange(LogGroupBegin(group), LogGroupEnd(group));
-  if (absl::Status status = Write(batch, /*sync=*/true); !status.ok()) {
-    return status;
-  }
+  RETURN_IF_ERROR(Write(batch, /*sync=*/true));
   BoundRangeDeletions(1);
   destroyed_.insert(group);
   return absl::OkStatus();
@@ -409,9 +375,7 @@ absl::Status LogStore::PutNodeRecord(std::string_view name, std::string_view byt
   if (number != durable_batch_) {
     PutBatchNumber(number, &batch);
   }
-  if (absl::Status status = Write(batch, /*sync=*/true); !status.ok()) {
-    return status;
-  }
+  RETURN_IF_ERROR(Write(batch, /*sync=*/true));
   durable_batch_ = number;
   return absl::OkStatus();
 }

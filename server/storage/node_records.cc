@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "common/status_macros.h"
 #include "server/storage/byte_codec.h"
 #include "server/storage/log_store.h"
 #include "server/storage/rocks.h"
@@ -64,14 +65,11 @@ absl::StatusOr<NodeIdentity> DecodeIdentity(std::string_view bytes) {
 }
 
 absl::StatusOr<std::optional<NodeIdentity>> NodeRecords::LoadIdentity() const {
-  const auto stored = store_->GetNodeRecord(kIdentityName);
-  if (!stored.ok()) {
-    return stored.status();
-  }
-  if (!stored->has_value()) {
+  ASSIGN_OR_RETURN(const auto stored, store_->GetNodeRecord(kIdentityName));
+  if (!stored.has_value()) {
     return std::nullopt;
   }
-  return DecodeIdentity(**stored);
+  return DecodeIdentity(*stored);
 }
 
 absl::Status NodeRecords::SaveIdentity(const NodeIdentity& identity) {
@@ -79,14 +77,11 @@ absl::Status NodeRecords::SaveIdentity(const NodeIdentity& identity) {
 }
 
 absl::StatusOr<RolledBackDisk> NodeRecords::LoadRolledBack() const {
-  const auto stored = store_->GetNodeRecord(kRolledBackName);
-  if (!stored.ok()) {
-    return stored.status();
-  }
-  if (!stored->has_value()) {
+  ASSIGN_OR_RETURN(const auto stored, store_->GetNodeRecord(kRolledBackName));
+  if (!stored.has_value()) {
     return RolledBackDisk();
   }
-  ByteReader reader(**stored);
+  ByteReader reader(*stored);
   uint64_t format = 0;
   RolledBackDisk disk;
   uint64_t first_sound = 0;
@@ -108,14 +103,11 @@ absl::Status NodeRecords::SaveRolledBack(const RolledBackDisk& disk) {
 }
 
 absl::StatusOr<std::optional<MachineRecord>> NodeRecords::LoadMachine() const {
-  const auto stored = store_->GetNodeRecord(kMachineName);
-  if (!stored.ok()) {
-    return stored.status();
-  }
-  if (!stored->has_value()) {
+  ASSIGN_OR_RETURN(const auto stored, store_->GetNodeRecord(kMachineName));
+  if (!stored.has_value()) {
     return std::nullopt;
   }
-  ByteReader reader(**stored);
+  ByteReader reader(*stored);
   uint64_t format = 0;
   MachineRecord machine;
   std::string_view boot_id;

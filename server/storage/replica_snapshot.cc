@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "common/status_macros.h"
 #include "raft/check.h"
 #include "server/storage/byte_codec.h"
 #include "server/storage/envelope.h"
@@ -23,9 +24,7 @@ absl::StatusOr<std::string_view> ContentOf(RecordKind kind, ReplicaId replica,
                                            std::string_view value) {
   switch (kind) {
     case RecordKind::kData:
-      if (auto envelope = DecodeEnvelope(value); !envelope.ok()) {
-        return envelope.status();
-      }
+      RETURN_IF_ERROR(DecodeEnvelope(value).status());
       return value;
     case RecordKind::kMeta:
     case RecordKind::kChanges:
@@ -95,20 +94,17 @@ absl::Status SnapshotReader::AppendRecord() {
   if (!key.has_value()) {
     return absl::DataLossError("a malformed key");
   }
-  const auto content = ContentOf(key->kind, replica_, records_.value());
-  if (!content.ok()) {
-    return content.status();
-  }
+  ASSIGN_OR_RETURN(const auto content, ContentOf(key->kind, replica_, records_.value()));
   if (key->kind == RecordKind::kMeta && key->suffix == kReplicaMetaName) {
     internal::v1::ReplicaMeta meta;
-    if (!meta.ParseFromArray(content->data(), static_cast<int>(content->size()))) {
+    if (!meta.ParseFromArray(content.data(), static_cast<int>(content.size()))) {
       return absl::DataLossError("its own record cannot be read");
     }
     applied_index_ = raft::LogIndex(meta.applied_index());
   }
   AppendBigEndian<1>(&buffer_, static_cast<uint64_t>(key->kind));
   AppendLengthPrefixed(&buffer_, key->suffix);
-  AppendLengthPrefixed(&buffer_, *content);
+  AppendLengthPrefixed(&buffer_, content);
   return absl::OkStatus();
 }
 

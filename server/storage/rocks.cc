@@ -16,6 +16,7 @@
 #include <utility>
 #include <vector>
 
+#include "common/status_macros.h"
 #include "server/runtime/log.h"
 #include "server/storage/memtable.h"
 
@@ -313,9 +314,7 @@ rocksdb::Options LogRocksOptions(const StoreOptions& options) {
 
 absl::StatusOr<std::unique_ptr<rocksdb::DB>> OpenRocks(const rocksdb::Options& options,
                                                        const std::string& path) {
-  if (absl::Status status = CheckCurrentFile(options.env, path); !status.ok()) {
-    return status;
-  }
+  RETURN_IF_ERROR(CheckCurrentFile(options.env, path));
   rocksdb::DB* db = nullptr;
   rocksdb::Status status = CreateDurableDirectory(options.env, path);
   if (status.ok()) {

@@ -5,6 +5,7 @@
 
 #include <utility>
 
+#include "common/status_macros.h"
 #include "server/storage/byte_codec.h"
 #include "server/storage/envelope.h"
 #include "server/storage/key_format.h"
@@ -49,11 +50,8 @@ absl::Status StagedSnapshot::FinishFile(std::string_view range_end) {
 
 absl::Status StagedSnapshot::Add(std::string_view content) {
   if (space_ != nullptr) {
-    if (absl::Status fits = space_->CheckSnapshotFits(
-            replica_, finished_bytes_ + writer_.FileSize(), pending_.size() + content.size());
-        !fits.ok()) {
-      return fits;
-    }
+    RETURN_IF_ERROR(space_->CheckSnapshotFits(replica_, finished_bytes_ + writer_.FileSize(),
+                                              pending_.size() + content.size()));
   }
   checksum_.Update(content);
   pending_.append(content);
@@ -67,9 +65,7 @@ absl::Status StagedSnapshot::Add(std::string_view content) {
         !reader.ReadLengthPrefixed(&value)) {
       break;  // the record continues in the next chunk; kRecordBytesMax catches a bad length
     }
-    if (absl::Status status = AddRecord(kind, suffix, value); !status.ok()) {
-      return status;
-    }
+    RETURN_IF_ERROR(AddRecord(kind, suffix, value));
     read = pending_.size() - reader.rest().size();
   }
   pending_.erase(0, read);
@@ -82,9 +78,7 @@ absl::Status StagedSnapshot::AddRecord(uint64_t kind, std::string_view suffix,
   const auto known = static_cast<RecordKind>(kind);
   const std::string key = RecordKey(replica_, known, suffix);
   if (known == RecordKind::kData) {
-    if (auto envelope = DecodeEnvelope(content); !envelope.ok()) {
-      return envelope.status();
-    }
+    RETURN_IF_ERROR(DecodeEnvelope(content).status());
     return Write(key, content);
   }
   if (known == RecordKind::kExpiry) {

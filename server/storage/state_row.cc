@@ -4,6 +4,7 @@
 
 #include <utility>
 
+#include "common/status_macros.h"
 #include "raft/check.h"
 #include "server/storage/byte_codec.h"
 #include "server/storage/key_format.h"
@@ -71,16 +72,13 @@ absl::StatusOr<std::string> ReadRow(std::string_view head, const StateRecordRead
   std::string text = EncodeRowText(row);
   uint64_t sum = 0;
   for (uint64_t number = 0; number < row.parts; ++number) {
-    const auto part = read(RowPartName(number));
-    if (!part.ok()) {
-      return part.status();
-    }
-    if (!part->has_value()) {
+    ASSIGN_OR_RETURN(const auto part, read(RowPartName(number)));
+    if (!part.has_value()) {
       return DamagedRow(
           fmt::format("record {} is missing, one of {}", RowPartName(number), row.parts));
     }
-    sum = RowSumWith(sum, **part);
-    AppendLengthPrefixed(&text, **part);
+    sum = RowSumWith(sum, *part);
+    AppendLengthPrefixed(&text, *part);
   }
   if (sum != row.sum) {
     return DamagedRow(fmt::format("records {} to {} are not those that were written",
@@ -137,18 +135,12 @@ std::vector<StateRecord> StateRecordsOf(std::string_view text) {
 }
 
 absl::StatusOr<std::string> ReadStateText(const StateRecordReader& read) {
-  auto head = read(std::string(kClusterStateName));
-  if (!head.ok()) {
-    return head.status();
-  }
-  if (std::optional<std::string>& found = *head; found) {
+  ASSIGN_OR_RETURN(auto head, read(std::string(kClusterStateName)));
+  if (std::optional<std::string>& found = head; found) {
     return found->starts_with(kRowMark) ? ReadRow(*found, read) : *std::move(found);
   }
-  const auto first = read(RowPartName(0));
-  if (!first.ok()) {
-    return first.status();
-  }
-  if (first->has_value()) {
+  ASSIGN_OR_RETURN(const auto first, read(RowPartName(0)));
+  if (first.has_value()) {
     return DamagedRow(fmt::format("record {} is missing", kClusterStateName));
   }
   return std::string();

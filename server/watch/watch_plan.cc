@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "common/routing_key.h"
+#include "common/status_macros.h"
 #include "proto/error_detail.h"
 #include "server/cluster/state/keyspace_policy.h"
 
@@ -38,31 +39,28 @@ std::optional<std::string_view> PlanKeys(const kv::v1::WatchRequest& request, Ro
 }
 
 absl::Status Resume(std::string_view bytes, WatchPlan* plan) {
-  auto token = DecodeWatchToken(bytes);
-  if (!token.ok()) {
-    return token.status();
-  }
-  if (token->bounds_hash != plan->token.bounds_hash) {
+  ASSIGN_OR_RETURN(auto token, DecodeWatchToken(bytes));
+  if (token.bounds_hash != plan->token.bounds_hash) {
     return InvalidField("resume_token",
                         "belongs to a watch of other keys, or of another keyspace or cluster");
   }
-  if (std::pair(token->keyspace_id, token->generation) >
+  if (std::pair(token.keyspace_id, token.generation) >
       std::pair(plan->token.keyspace_id, plan->token.generation)) {
     return MakeError(kv::v1::REASON_TOO_STALE, kv::v1::OUTCOME_NOT_DONE,
                      "the token is for partitions that this node does not know yet");
   }
-  if (token->keyspace_id < plan->token.keyspace_id) {
+  if (token.keyspace_id < plan->token.keyspace_id) {
     plan->begins_with_gap = true;
     return absl::OkStatus();
   }
   // The watcher checks the count of former partitions, if they are still kept.
-  const bool is_former = token->generation < plan->token.generation;
-  if ((is_former ? !std::has_single_bit(token->partitions)
-                 : token->partitions != plan->token.partitions) ||
-      token->cursors.size() != (plan->routing_hash ? 1 : token->partitions)) {
+  const bool is_former = token.generation < plan->token.generation;
+  if ((is_former ? !std::has_single_bit(token.partitions)
+                 : token.partitions != plan->token.partitions) ||
+      token.cursors.size() != (plan->routing_hash ? 1 : token.partitions)) {
     return InvalidField("resume_token", "does not fit the keyspace's partitions");
   }
-  plan->token = *std::move(token);
+  plan->token = std::move(token);
   plan->first_partition = PartitionOfHash(plan->routing_hash.value_or(0), plan->token.partitions);
   return absl::OkStatus();
 }
@@ -90,9 +88,7 @@ absl::StatusOr<WatchPlan> PlanWatch(std::string_view cluster_id, const kv::v1::K
   first.set_phase(request.from_now() ? WatchCursor::PHASE_NOW : WatchCursor::PHASE_FIRST_PAGE);
   plan.StartIn(keyspace, first);
   if (!request.resume_token().empty()) {
-    if (absl::Status resumed = Resume(request.resume_token(), &plan); !resumed.ok()) {
-      return resumed;
-    }
+    RETURN_IF_ERROR(Resume(request.resume_token(), &plan));
   }
   return plan;
 }

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "bench/echo.grpc.pb.h"
+#include "common/status_macros.h"
 #include "server/runtime/grpc_completion_loop.h"
 #include "server/runtime/grpc_listen.h"
 
@@ -96,9 +97,7 @@ class Impl final : public EchoServer {
 
 absl::StatusOr<std::unique_ptr<EchoServer>> EchoServer::Start(const std::string& listen) {
   auto server = std::make_unique<Impl>();
-  if (absl::Status status = server->Listen(listen); !status.ok()) {
-    return status;
-  }
+  RETURN_IF_ERROR(server->Listen(listen));
   return server;
 }
 

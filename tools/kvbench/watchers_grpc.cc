@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "common/mutex.h"
+#include "common/status_macros.h"
 #include "fmt/format.h"
 #include "quorate/client.h"
 #include "quorate/watch.h"
@@ -73,19 +74,14 @@ Watchers::Watchers() : tally_(std::make_shared<Tally>()), parts_(std::make_uniqu
 Watchers::~Watchers() = default;
 
 absl::StatusOr<std::unique_ptr<Watchers>> Watchers::Open(const Options& options) {
-  auto connection = client::Client::Connect(
-      {.endpoints = options.endpoints},
-      {.ca_file = options.cacert, .cert_file = options.cert, .key_file = options.key});
-  if (!connection.ok()) {
-    return connection.status();
-  }
+  ASSIGN_OR_RETURN(auto connection, client::Client::Connect({.endpoints = options.endpoints},
+                                                            {.ca_file = options.cacert,
+                                                             .cert_file = options.cert,
+                                                             .key_file = options.key}));
   std::unique_ptr<Watchers> watchers(new Watchers);
   Parts& parts = *watchers->parts_;
-  parts.connection = *std::move(connection);
-  const auto keyspace = parts.connection->OpenKeyspace(options.keyspace);
-  if (!keyspace.ok()) {
-    return keyspace.status();
-  }
+  parts.connection = std::move(connection);
+  ASSIGN_OR_RETURN(const auto keyspace, parts.connection->OpenKeyspace(options.keyspace));
   const int64_t memory_before = ResidentBytesOf(options.server_pids);
   client::WatchOptions from_now;
   from_now.from_now = true;
@@ -94,13 +90,11 @@ absl::StatusOr<std::unique_ptr<Watchers>> Watchers::Open(const Options& options)
     if (options.watch_own_key) {
       range.key = KeyName(i % options.keys);
     }
-    parts.subscriptions.push_back(keyspace->WatchAsync(
+    parts.subscriptions.push_back(keyspace.WatchAsync(
         range, from_now,
         [tally = watchers->tally_](const client::WatchUpdate& update) { tally->Take(update); }));
   }
-  if (absl::Status ready = watchers->tally_->AwaitReady(options.watchers); !ready.ok()) {
-    return ready;
-  }
+  RETURN_IF_ERROR(watchers->tally_->AwaitReady(options.watchers));
   parts.server_memory_growth_bytes = ResidentBytesOf(options.server_pids) - memory_before;
   return watchers;
 }

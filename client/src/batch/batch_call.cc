@@ -8,6 +8,7 @@
 #include "client/src/calls/write_validation.h"
 #include "client/src/convert.h"
 #include "client/src/transport/node_error.h"
+#include "common/status_macros.h"
 #include "fmt/format.h"
 #include "proto/error_detail.h"
 
@@ -144,9 +145,7 @@ absl::Status CheckBatch(const BatchOperations& operations, const BatchOptions& o
                                  .value_bytes = operation.value.size(),
                                  .ttl = operation.ttl,
                                  .position = i};
-    if (auto status = CheckOperationFields(fields, operation.condition); !status.ok()) {
-      return status;
-    }
+    RETURN_IF_ERROR(CheckOperationFields(fields, operation.condition));
   }
   return absl::OkStatus();
 }

@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "common/status_macros.h"
 #include "proto/error_detail.h"
 #include "server/cluster/planning/disk_capacities.h"
 #include "server/cluster/planning/replacements.h"
@@ -93,9 +94,7 @@ absl::StatusOr<kv::v1::Keyspace> PlanNewKeyspace(const ClusterView& view, const 
   const auto nodes_there = static_cast<size_t>(
       std::count_if(view.state().nodes().begin(), view.state().nodes().end(),
                     [](const auto& record) { return !record.node().drained(); }));
-  if (absl::Status status = CheckEnoughNodes(policy, nodes_there); !status.ok()) {
-    return status;
-  }
+  RETURN_IF_ERROR(CheckEnoughNodes(policy, nodes_there));
   const std::vector<PlacementNode> nodes = NodesFor(view, liveness, policy, now);
   const std::set<NodeId> full = FullAmong(nodes, view, liveness);
   for (const NodeId node : full) {
@@ -134,20 +133,18 @@ absl::StatusOr<std::optional<internal::v1::ClusterCommand>> PlanCreation(
   if (exists.value_or(false)) {
     return std::nullopt;
   }
-  auto planned = exists.ok() ? PlanNewKeyspace(view, liveness, now, wanted.name(), wanted.policy())
-                             : exists.status();
-  if (!planned.ok()) {
-    return planned.status();
-  }
-  planned->MergeFrom(wanted);
+  ASSIGN_OR_RETURN(auto planned, exists.ok() ? PlanNewKeyspace(view, liveness, now, wanted.name(),
+                                                               wanted.policy())
+                                             : exists.status());
+  planned.MergeFrom(wanted);
   const bool any_was_dropped =
       state.next_keyspace_id() > static_cast<uint64_t>(state.keyspaces_size()) + 1 ||
       std::ranges::any_of(state.keyspaces(), IsHidden);
   if (any_was_dropped && FeatureLevelIn(state) >= kPolicyEpochsFrom) {
-    planned->set_first_policy_epoch(state.epoch() + 1);  // no policy epoch outgrows the state's
+    planned.set_first_policy_epoch(state.epoch() + 1);  // no policy epoch outgrows the state's
   }
   internal::v1::ClusterCommand command;
-  *command.mutable_create_keyspace()->mutable_keyspace() = *std::move(planned);
+  *command.mutable_create_keyspace()->mutable_keyspace() = std::move(planned);
   command.mutable_create_keyspace()->set_planned_epoch(view.epoch());
   return command;
 }

@@ -3,6 +3,7 @@
 #include <string>
 
 #include "common/random.h"
+#include "common/status_macros.h"
 #include "server/cluster/state/cluster_state.h"
 #include "server/runtime/log.h"
 #include "server/storage/log_store.h"
@@ -23,49 +24,33 @@ std::string DrawId(uint64_t seed) {
 
 absl::StatusOr<uint64_t> CountPowerLosses(LogStore* log, const std::string& boot_id) {
   NodeRecords records(log);
-  const auto identity = records.LoadIdentity();
-  if (!identity.ok()) {
-    return identity.status();
-  }
-  const auto known = records.LoadMachine();
-  if (!known.ok()) {
-    return known.status();
-  }
-  const auto lost_writes = log->MayHaveLostWrites();
-  if (!lost_writes.ok()) {
-    return lost_writes.status();
-  }
-  MachineRecord machine = known->value_or(MachineRecord());
-  const bool same_boot = known->has_value() && !boot_id.empty() && machine.boot_id == boot_id;
-  if (same_boot && !*lost_writes) {
+  ASSIGN_OR_RETURN(const auto identity, records.LoadIdentity());
+  ASSIGN_OR_RETURN(const auto known, records.LoadMachine());
+  ASSIGN_OR_RETURN(const auto lost_writes, log->MayHaveLostWrites());
+  MachineRecord machine = known.value_or(MachineRecord());
+  const bool same_boot = known.has_value() && !boot_id.empty() && machine.boot_id == boot_id;
+  if (same_boot && !lost_writes) {
     return machine.power_losses;
   }
-  const bool clean = !identity->has_value() || (*identity)->clean_stop;
-  if (known->has_value() && !same_boot && !clean) {
+  const bool clean = !identity.has_value() || identity->clean_stop;
+  if (known.has_value() && !same_boot && !clean) {
     ++machine.power_losses;
     LogWarning("node/power_lost", {{"times", machine.power_losses}});
-  } else if (*lost_writes) {
+  } else if (lost_writes) {
     ++machine.power_losses;
     LogWarning("node/log_writes_lost", {{"times", machine.power_losses}});
   }
   machine.boot_id = boot_id;
-  if (absl::Status status = records.SaveMachine(machine); !status.ok()) {
-    return status;
-  }
-  if (*lost_writes) {
-    if (absl::Status status = log->ClearLostWrites(); !status.ok()) {
-      return status;
-    }
+  RETURN_IF_ERROR(records.SaveMachine(machine));
+  if (lost_writes) {
+    RETURN_IF_ERROR(log->ClearLostWrites());
   }
   return machine.power_losses;
 }
 
 absl::StatusOr<NodeIdentity> BeginBoot(NodeRecords* records, uint64_t seed) {
-  auto loaded = records->LoadIdentity();
-  if (!loaded.ok()) {
-    return loaded.status();
-  }
-  NodeIdentity identity = loaded->value_or(NodeIdentity());
+  ASSIGN_OR_RETURN(auto loaded, records->LoadIdentity());
+  NodeIdentity identity = loaded.value_or(NodeIdentity());
   if (identity.disk_id.empty()) {
     identity.disk_id = DrawId(MixSeed(seed, 1));
   }
@@ -75,9 +60,7 @@ absl::StatusOr<NodeIdentity> BeginBoot(NodeRecords* records, uint64_t seed) {
     identity.nonce = random.Next();
   } while (identity.nonce == 0);
   identity.clean_stop = false;
-  if (absl::Status status = records->SaveIdentity(identity); !status.ok()) {
-    return status;
-  }
+  RETURN_IF_ERROR(records->SaveIdentity(identity));
   return identity;
 }
 

@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "common/status_macros.h"
 #include "common/tls/user_names.h"
 #include "fmt/format.h"
 #include "fmt/ranges.h"
@@ -97,9 +98,7 @@ absl::Status DropToken(const std::string& id, User* user) {
 }
 
 absl::Status SetGrant(const kv::v1::Grant& asked, User* user) {
-  if (absl::Status status = CheckPattern(asked.keyspaces()); !status.ok()) {
-    return status;
-  }
+  RETURN_IF_ERROR(CheckPattern(asked.keyspaces()));
   // Not by Right_IsValid, whose answer would change with the version that applies this.
   if (asked.right() < kv::v1::RIGHT_UNSPECIFIED || asked.right() > kv::v1::RIGHT_ADMIN) {
     return InvalidField("right", "must be read, write or admin");
@@ -134,9 +133,7 @@ absl::Status CreateUser(const kv::v1::UserToken& first, Access* access) {
 
 absl::Status ChangeUser(const AccessChange& change, Access* access) {
   const std::string_view name = UserOf(change);
-  if (absl::Status status = CheckUserName(name); !status.ok()) {
-    return status;
-  }
+  RETURN_IF_ERROR(CheckUserName(name));
   if (change.has_create_user()) {
     return CreateUser(change.create_user(), access);
   }
@@ -156,9 +153,7 @@ absl::Status ChangeUser(const AccessChange& change, Access* access) {
 }
 
 absl::Status SetRule(const KeyspaceRule& asked, Access* access) {
-  if (absl::Status status = CheckPattern(asked.keyspaces()); !status.ok()) {
-    return status;
-  }
+  RETURN_IF_ERROR(CheckPattern(asked.keyspaces()));
   if (asked.audit() < kv::v1::AUDIT_UNSPECIFIED || asked.audit() > kv::v1::AUDIT_ALL) {
     return InvalidField("audit", "must be none, writes or all");
   }

@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "common/status_macros.h"
 #include "fmt/format.h"
 #include "fmt/ranges.h"
 #include "proto/error_detail.h"
@@ -65,9 +66,7 @@ absl::Status ApplyInit(ClusterState* state, const internal::v1::InitCluster& ini
   if (init.meta_incarnation() == 0) {
     return InvalidField("meta_incarnation", "must not be 0");
   }
-  if (absl::Status status = CheckNodeRecord(init.first_node()); !status.ok()) {
-    return status;
-  }
+  RETURN_IF_ERROR(CheckNodeRecord(init.first_node()));
   state->set_format(kClusterStateFormat);
   state->set_cluster_id(init.cluster_id());
   state->set_epoch(1);
@@ -88,9 +87,7 @@ absl::Status ApplyInit(ClusterState* state, const internal::v1::InitCluster& ini
 }
 
 absl::Status ApplyUpsertNode(ClusterState* state, const NodeRecord& record) {
-  if (absl::Status status = CheckNodeRecord(record); !status.ok()) {
-    return status;
-  }
+  RETURN_IF_ERROR(CheckNodeRecord(record));
   if (const uint32_t level = FeatureLevelIn(*state); LevelOf(record) < level) {
     return InvalidField(
         "node.feature_level",
@@ -98,10 +95,7 @@ absl::Status ApplyUpsertNode(ClusterState* state, const NodeRecord& record) {
                     "newer version",
                     record.node().feature_level(), level));
   }
-  if (absl::Status status = CheckTlsOfNode(AccessOf(*state), record.node().requires_tls());
-      !status.ok()) {
-    return status;
-  }
+  RETURN_IF_ERROR(CheckTlsOfNode(AccessOf(*state), record.node().requires_tls()));
   const auto found = std::find_if(
       state->mutable_nodes()->begin(), state->mutable_nodes()->end(),
       [&record](const NodeRecord& node) { return node.disk_id() == record.disk_id(); });
@@ -139,21 +133,14 @@ absl::Status ApplyUpsertNode(ClusterState* state, const NodeRecord& record) {
 
 absl::Status ApplyCreateKeyspace(ClusterState* state, const internal::v1::CreateKeyspace& create) {
   const kv::v1::Keyspace& asked = create.keyspace();
-  if (absl::Status status = CheckKeyspaceName("name", asked.name()); !status.ok()) {
-    return status;
-  }
-  const absl::StatusOr<kv::v1::KeyspacePolicy> policy = CompletePolicy(asked.policy());
-  if (!policy.ok()) {
-    return policy.status();
-  }
+  RETURN_IF_ERROR(CheckKeyspaceName("name", asked.name()));
+  ASSIGN_OR_RETURN(const kv::v1::KeyspacePolicy policy, CompletePolicy(asked.policy()));
   kv::v1::Keyspace keyspace = asked;
-  *keyspace.mutable_policy() = *policy;
+  *keyspace.mutable_policy() = policy;
   if (const absl::StatusOr<bool> exists = ExistsAlready(*state, keyspace); exists.value_or(true)) {
     return exists.status();
   }
-  if (absl::Status status = CheckPlan(*state, create.planned_epoch(), keyspace); !status.ok()) {
-    return status;
-  }
+  RETURN_IF_ERROR(CheckPlan(*state, create.planned_epoch(), keyspace));
   // The source may have gone on after its backup. Half of the eras stay for recoveries.
   if (create.source_era() > Version::kEraMax / 2) {
     return InvalidField("source_era", fmt::format("must be at most {}", Version::kEraMax / 2));

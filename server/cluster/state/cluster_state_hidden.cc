@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "common/status_macros.h"
 #include "fmt/format.h"
 #include "proto/error_detail.h"
 #include "server/cluster/state/keyspace_policy.h"
@@ -242,9 +243,7 @@ absl::Status ApplyShowKeyspaces(ClusterState* state, const internal::v1::ShowKey
                           fmt::format("{} has partitions of another keyspace", found->name()));
     }
     if (IsDropped(*found)) {
-      if (absl::Status status = CheckUndrop(*state, *found); !status.ok()) {
-        return status;
-      }
+      RETURN_IF_ERROR(CheckUndrop(*state, *found));
     }
     if (IsHidden(*found)) {
       hidden.push_back(&*found);

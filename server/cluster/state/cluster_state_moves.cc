@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "common/status_macros.h"
 #include "fmt/format.h"
 #include "proto/error_detail.h"
 #include "server/cluster/state/keyspace_policy.h"
@@ -381,9 +382,7 @@ absl::Status ApplyBeginMove(ClusterState* state, const BeginMove& planned) {
   const kv::v1::Keyspace* keyspace = FindGroup(state, planned.group_id()).keyspace;
   const bool is_quorum = keyspace != nullptr && IsQuorum(*keyspace);
   if (is_quorum) {
-    if (absl::Status status = CheckQuorumMove(planned); !status.ok()) {
-      return status;
-    }
+    RETURN_IF_ERROR(CheckQuorumMove(planned));
   }
   if (placement->epoch() != planned.placement_epoch()) {
     return IsAsWanted(*placement, planned)
@@ -395,12 +394,8 @@ absl::Status ApplyBeginMove(ClusterState* state, const BeginMove& planned) {
   if (base.coming_size() > 0) {
     return InvalidField("group_id", fmt::format("group {} has a move under way", begin.group_id()));
   }
-  if (absl::Status status = CheckLeaving(base, begin); !status.ok()) {
-    return status;
-  }
-  if (absl::Status status = CheckComing(*state, base, begin); !status.ok()) {
-    return status;
-  }
+  RETURN_IF_ERROR(CheckLeaving(base, begin));
+  RETURN_IF_ERROR(CheckComing(*state, base, begin));
   const uint64_t first_incarnation = state->next_incarnation();
   state->set_next_incarnation(first_incarnation + static_cast<uint64_t>(begin.to_nodes_size()));
   StorePlacement(state, WithMove(base, begin, first_incarnation));
@@ -465,9 +460,7 @@ absl::Status ApplyRecoverPartition(ClusterState* state,
       (recover.survivor() == 0) == (recover.empty_on_node() == 0)) {
     return InvalidField("group_id", "only a partition can be recovered, from a named replica");
   }
-  if (absl::Status status = RefuseQuorumRecovery(state, recover.group_id()); !status.ok()) {
-    return status;
-  }
+  RETURN_IF_ERROR(RefuseQuorumRecovery(state, recover.group_id()));
   if (recover.survivor() == 0 ? RestartedEmptyOn(*placement, NodeId(recover.empty_on_node()))
                               : RecoveredFrom(*placement, recover.survivor())) {
     return absl::OkStatus();
@@ -475,20 +468,18 @@ absl::Status ApplyRecoverPartition(ClusterState* state,
   if (placement->epoch() != recover.placement_epoch()) {
     return PlannedOnAnother(recover.placement_epoch(), *placement);
   }
-  absl::StatusOr<ReplicaRef> recovered =
-      recover.survivor() == 0 ? EmptyFounder(*state, *placement, NodeId(recover.empty_on_node()))
-                              : SuccessorOf(*placement, recover.survivor());
-  if (!recovered.ok()) {
-    return recovered.status();
-  }
-  recovered->set_incarnation(state->next_incarnation());
+  ASSIGN_OR_RETURN(ReplicaRef recovered,
+                   recover.survivor() == 0
+                       ? EmptyFounder(*state, *placement, NodeId(recover.empty_on_node()))
+                       : SuccessorOf(*placement, recover.survivor()));
+  recovered.set_incarnation(state->next_incarnation());
   state->set_next_incarnation(state->next_incarnation() + 1);
   state->set_era(state->era() + 1);
   placement->set_era(state->era());
   placement->clear_coming();
   placement->clear_replicas();
   placement->clear_pinned();
-  *placement->add_replicas() = *std::move(recovered);
+  *placement->add_replicas() = std::move(recovered);
   StorePlacement(state, *std::move(placement));
   return absl::OkStatus();
 }
@@ -548,9 +539,7 @@ absl::Status ApplySetNodeState(ClusterState* state, const internal::v1::SetNodeS
                                       change.node_id()));
     }
     if (change.drained() && !change.removed() && !node.drained()) {
-      if (absl::Status status = CheckEnoughNodesWithout(*state, node); !status.ok()) {
-        return status;
-      }
+      RETURN_IF_ERROR(CheckEnoughNodesWithout(*state, node));
     }
     // Removal is permanent: nothing waits any more for data that only this node had.
     const bool removed = node.removed() || change.removed();

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "common/status_macros.h"
 #include "fmt/format.h"
 #include "proto/error_detail.h"
 #include "server/cluster/state/keyspace_policy.h"
@@ -60,12 +61,9 @@ absl::Status ApplyAlterKeyspace(ClusterState* state, const internal::v1::AlterKe
   if (keyspace == nullptr) {
     return KeyspaceDropped();
   }
-  const auto policy = CompletePolicy(alter.policy());
-  if (!policy.ok()) {
-    return policy.status();
-  }
+  ASSIGN_OR_RETURN(const auto policy, CompletePolicy(alter.policy()));
   const bool changing = keyspace->has_change() && !IsPurge(*keyspace);
-  if (SamePolicy(changing ? keyspace->change().to() : keyspace->policy(), *policy)) {
+  if (SamePolicy(changing ? keyspace->change().to() : keyspace->policy(), policy)) {
     return absl::OkStatus();
   }
   if (alter.policy_epoch() != keyspace->policy_epoch()) {
@@ -75,29 +73,29 @@ absl::Status ApplyAlterKeyspace(ClusterState* state, const internal::v1::AlterKe
     return CopyUnderWay(*keyspace);
   }
   if (changing) {
-    if (!SamePolicy(keyspace->change().from(), *policy)) {
+    if (!SamePolicy(keyspace->change().from(), policy)) {
       return InvalidField("policy",
                           fmt::format("{} is being altered already: wait until that completes, or "
                                       "alter it back to its previous policy",
                                       keyspace->name()));
     }
     const uint64_t ttl_ms = keyspace->policy().ttl_ms();
-    if (!alter.waits_for_ttl() || ttl_ms == policy->ttl_ms()) {
-      End(*policy, keyspace);
+    if (!alter.waits_for_ttl() || ttl_ms == policy.ttl_ms()) {
+      End(policy, keyspace);
       Raise(state, keyspace);
       return absl::OkStatus();
     }
     // All but the ttl is back at once. Nodes give writes the abandoned ttl until they hear of this.
     kv::v1::KeyspacePolicy& in_force = *keyspace->mutable_policy();
-    in_force = *policy;
+    in_force = policy;
     ttl_ms == 0 ? in_force.clear_ttl_ms() : in_force.set_ttl_ms(ttl_ms);
-  } else if (absl::Status status = CheckAlteration(keyspace->policy(), *policy); !status.ok()) {
+  } else if (absl::Status status = CheckAlteration(keyspace->policy(), policy); !status.ok()) {
     return status;
   }
   keyspace->clear_change();  // cancels any purge; nothing depends on an unfinished one
   *keyspace->mutable_change()->mutable_from() = keyspace->policy();
-  *keyspace->mutable_change()->mutable_to() = *policy;
-  *keyspace->mutable_policy() = StricterOf(keyspace->change().from(), *policy);
+  *keyspace->mutable_change()->mutable_to() = policy;
+  *keyspace->mutable_policy() = StricterOf(keyspace->change().from(), policy);
   if (IsQuorum(*keyspace)) {
     Fence(keyspace);
   }

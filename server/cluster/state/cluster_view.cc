@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "common/status_macros.h"
 #include "proto/error_detail.h"
 #include "server/cluster/state/access.h"
 #include "server/cluster/state/keyspace_policy.h"
@@ -62,9 +63,7 @@ absl::Status PublishedView::CheckRunning() const {
 
 absl::StatusOr<std::shared_ptr<const ClusterView>> PublishedView::Served() const {
   const MutexLock lock(&mutex_);
-  if (absl::Status status = CheckRunning(); !status.ok()) {
-    return status;
-  }
+  RETURN_IF_ERROR(CheckRunning());
   if (unstored_ != nullptr) {
     return MakeError(kv::v1::REASON_STORE_POISONED, kv::v1::OUTCOME_NOT_DONE,
                      "the node's store has failed, and its cluster state is out of date: ask "
@@ -75,9 +74,7 @@ absl::StatusOr<std::shared_ptr<const ClusterView>> PublishedView::Served() const
 
 absl::StatusOr<std::shared_ptr<const ClusterView>> PublishedView::ForRouting() const {
   const MutexLock lock(&mutex_);
-  if (absl::Status status = CheckRunning(); !status.ok()) {
-    return status;
-  }
+  RETURN_IF_ERROR(CheckRunning());
   return unstored_ != nullptr ? unstored_ : view_;
 }
 

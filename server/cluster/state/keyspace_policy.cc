@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <string>
 
+#include "common/status_macros.h"
 #include "fmt/format.h"
 #include "fmt/ranges.h"
 #include "google/protobuf/unknown_field_set.h"
@@ -34,9 +35,7 @@ absl::Status CheckQuorumKeyspace(const KeyspacePolicy& policy) {
   }
   for (const auto& [field, size] : {std::pair("policy.read_quorum", policy.read_quorum()),
                                     std::pair("policy.write_quorum", policy.write_quorum())}) {
-    if (absl::Status status = CheckQuorum(policy, field, size); !status.ok()) {
-      return status;
-    }
+    RETURN_IF_ERROR(CheckQuorum(policy, field, size));
   }
   const uint32_t read = OwnersIn(policy.read_quorum(), replicas);
   const uint32_t write = OwnersIn(policy.write_quorum(), replicas);
@@ -83,9 +82,7 @@ absl::Status CheckCombination(const KeyspacePolicy& policy) {
   if (policy.replication() == kv::v1::REPLICATION_QUORUM) {
     return CheckQuorumKeyspace(policy);
   }
-  if (absl::Status status = CheckRaftReplicas(policy.replicas()); !status.ok()) {
-    return status;
-  }
+  RETURN_IF_ERROR(CheckRaftReplicas(policy.replicas()));
   if (policy.staleness_bound_ms() != 0 && policy.read() != kv::v1::READ_MODE_BOUNDED) {
     return InvalidField("policy.staleness_bound_ms", "is for read = bounded");
   }

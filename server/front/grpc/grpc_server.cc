@@ -11,6 +11,7 @@
 #include <type_traits>
 
 #include "common/event_loop.h"
+#include "common/status_macros.h"
 #include "grpc/health/v1/health.pb.h"
 #include "kv/v1/admin.pb.h"
 #include "kv/v1/key_value.pb.h"
@@ -228,14 +229,10 @@ void Configure(grpc::ServerBuilder& builder, const GrpcServerOptions& options) {
 }
 
 absl::Status GrpcServerImpl::Listen() {
-  auto port = GrpcPort::Listen({.address = options_.listen,
-                                .option = "listen",
-                                .connections_max = options_.connections_max,
-                                .tls = options_.tls});
-  if (!port.ok()) {
-    return port.status();
-  }
-  port_ = *std::move(port);
+  ASSIGN_OR_RETURN(port_, GrpcPort::Listen({.address = options_.listen,
+                                            .option = "listen",
+                                            .connections_max = options_.connections_max,
+                                            .tls = options_.tls}));
   grpc::ServerBuilder builder;
   Configure(builder, options_);
   port_->AddTo(builder);
@@ -383,9 +380,7 @@ absl::StatusOr<std::unique_ptr<GrpcServer>> GrpcServer::Start(const GrpcServerOp
                                                               KeyValueService* key_value,
                                                               AdminService* admin) {
   auto server = std::make_unique<GrpcServerImpl>(options, clock, key_value, admin);
-  if (absl::Status status = server->Listen(); !status.ok()) {
-    return status;
-  }
+  RETURN_IF_ERROR(server->Listen());
   return server;
 }
 

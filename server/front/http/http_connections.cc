@@ -9,6 +9,8 @@
 #include <array>
 #include <utility>
 
+#include "common/status_macros.h"
+
 namespace quorate {
 namespace {
 
@@ -24,12 +26,10 @@ constexpr size_t kAcceptorEntries = 65536;
 absl::StatusOr<std::unique_ptr<HttpConnections>> HttpConnections::Listen(
     const std::string& address, const HttpConnectionLimits& limits, const Clock* clock,
     HttpPort port) {
-  auto acceptor = GrpcAcceptor::Listen(address, std::string("--") + port.option, kAcceptorEntries);
-  if (!acceptor.ok()) {
-    return acceptor.status();
-  }
+  ASSIGN_OR_RETURN(auto acceptor, GrpcAcceptor::Listen(address, std::string("--") + port.option,
+                                                       kAcceptorEntries));
   std::unique_ptr<HttpConnections> connections(new HttpConnections(limits, clock, port));
-  connections->acceptor_ = *std::move(acceptor);
+  connections->acceptor_ = std::move(acceptor);
   epoll_event end{};  // its number, 0, is no connection's
   end.events = EPOLLIN;
   if (epoll_ctl(connections->epoll_, EPOLL_CTL_ADD, connections->wake_, &end) != 0) {

@@ -8,6 +8,7 @@
 #include <utility>
 #include <variant>
 
+#include "common/status_macros.h"
 #include "proto/error_detail.h"
 #include "server/front/http/http_answer.h"
 #include "server/front/http/http_exchange.h"
@@ -408,21 +409,18 @@ class DataCall {
     if (allowed.ok()) {
       allowed = pending->Admit(scan.ByteSizeLong());
     }
-    const auto page = Ask(pending, std::move(allowed));
-    if (!page.ok()) {
-      return page.status();
-    }
-    HttpPiece piece{.bytes = HttpScanLines(*page, scan.keys_only())};
+    ASSIGN_OR_RETURN(const auto page, Ask(pending, std::move(allowed)));
+    HttpPiece piece{.bytes = HttpScanLines(page, scan.keys_only())};
     pending->Answered(piece.bytes.size());
     const size_t own = scan.ByteSizeLong() + piece.bytes.size();
     if (absl::Status room = CheckPageFits(port_->admission, own); !room.ok()) {
       held_.reset();
       return room;
     }
-    const auto entries = static_cast<uint64_t>(page->entries_size());
-    if (!page->next_page_token().empty() && (scan.limit() == 0 || entries < scan.limit())) {
+    const auto entries = static_cast<uint64_t>(page.entries_size());
+    if (!page.next_page_token().empty() && (scan.limit() == 0 || entries < scan.limit())) {
       piece.then = HttpPiece::Then::kMore;
-      scan.set_page_token(page->next_page_token());
+      scan.set_page_token(page.next_page_token());
       scan.set_limit(scan.limit() == 0 ? 0 : scan.limit() - entries);
     }
     return piece;
@@ -528,12 +526,9 @@ class HttpDataServerImpl final : public HttpDataServer {
 absl::StatusOr<std::unique_ptr<HttpDataServer>> HttpDataServer::Listen(
     const std::string& address, const HttpConnectionLimits& limits, const Clock* clock,
     NodeTls* tls) {
-  auto connections =
-      HttpConnections::Listen(address, limits, clock, {.option = "http-data", .tls = tls});
-  if (!connections.ok()) {
-    return connections.status();
-  }
-  return std::make_unique<HttpDataServerImpl>(*std::move(connections), address, limits.threads,
+  ASSIGN_OR_RETURN(auto connections, HttpConnections::Listen(address, limits, clock,
+                                                             {.option = "http-data", .tls = tls}));
+  return std::make_unique<HttpDataServerImpl>(std::move(connections), address, limits.threads,
                                               clock);
 }
 

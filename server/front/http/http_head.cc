@@ -7,6 +7,7 @@
 #include <boost/beast/http/status.hpp>
 #include <vector>
 
+#include "common/status_macros.h"
 #include "common/text_parsing.h"
 #include "proto/error_detail.h"
 #include "server/front/http/http_text.h"
@@ -179,18 +180,15 @@ absl::StatusOr<HttpHead> ParseHttpHead(std::string_view text) {
     return InvalidField("head",
                         fmt::format("URL and headers must be at most {} bytes", kHttpHeadBytesMax));
   }
-  const auto lines = StrictLinesOf(text);
-  if (!lines.ok()) {
-    return lines.status();
-  }
+  ASSIGN_OR_RETURN(const auto lines, StrictLinesOf(text));
   HttpHead head;
   const auto parser = std::make_shared<HttpBodyParser::Parser>();
   beast::error_code error;
   parser->head = &head;
-  parser->put(boost::asio::const_buffer(lines->data(), lines->size()), error);
+  parser->put(boost::asio::const_buffer(lines.data(), lines.size()), error);
   parser->head = nullptr;
   if (error) {
-    return ErrorOfHead(error, head, *lines);
+    return ErrorOfHead(error, head, lines);
   }
   // Beast takes other codings for no body at all, or leaves them on it.
   if (const std::string* const coding = head.Header("transfer-encoding");

@@ -7,6 +7,7 @@
 #include <type_traits>
 #include <utility>
 
+#include "common/status_macros.h"
 #include "common/text_parsing.h"
 #include "proto/error_detail.h"
 #include "server/cluster/state/keyspace_policy.h"
@@ -442,9 +443,7 @@ absl::StatusOr<HttpRequest> TranslateHttpRequest(const HttpHead& head) {
   HttpRequest request;
   kv::v1::RequestHeader header;
   const std::string keyspace = PercentDecoded(parts->keyspace).value_or("%");
-  if (absl::Status name = CheckKeyspaceName("keyspace", keyspace); !name.ok()) {
-    return name;
-  }
+  RETURN_IF_ERROR(CheckKeyspaceName("keyspace", keyspace));
   header.set_keyspace(keyspace);
   absl::Status status = CheckHeaders(head, parts->key.has_value());
   status.Update(ReadSession(head, &header));

@@ -5,6 +5,7 @@
 #include <chrono>
 #include <utility>
 
+#include "common/status_macros.h"
 #include "server/front/http/http_connections.h"
 #include "server/front/http/http_exchange.h"
 
@@ -65,12 +66,9 @@ bool ServePage(HttpConnection* connection, const HttpSources& sources) {
 
 absl::StatusOr<std::unique_ptr<HttpServer>> HttpServer::Listen(const std::string& address,
                                                                const Clock* clock, NodeTls* tls) {
-  auto connections =
-      HttpConnections::Listen(address, kPageLimits, clock, {.option = "http", .tls = tls});
-  if (!connections.ok()) {
-    return connections.status();
-  }
-  return std::unique_ptr<HttpServer>(new HttpServer(*std::move(connections)));
+  ASSIGN_OR_RETURN(auto connections, HttpConnections::Listen(address, kPageLimits, clock,
+                                                             {.option = "http", .tls = tls}));
+  return std::unique_ptr<HttpServer>(new HttpServer(std::move(connections)));
 }
 
 HttpServer::HttpServer(std::unique_ptr<HttpConnections> connections)

@@ -4,6 +4,7 @@
 
 #include <utility>
 
+#include "common/status_macros.h"
 #include "proto/error_detail.h"
 #include "server/front/http/http_watch_events.h"
 
@@ -71,11 +72,7 @@ absl::Status HttpWatchCall::AwaitMessage() {
         has_come_.WaitFor(&mutex_, kHttpPollInterval);
       }
       if (come_) {
-        absl::StatusOr<kv::v1::WatchResponse> message = *std::exchange(come_, std::nullopt);
-        if (!message.ok()) {
-          return message.status();
-        }
-        message_ = *std::move(message);
+        ASSIGN_OR_RETURN(message_, *std::exchange(come_, std::nullopt));
         return CheckHttpWatchToken(message_);
       }
     }

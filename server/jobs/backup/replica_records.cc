@@ -4,6 +4,7 @@
 #include <string>
 #include <utility>
 
+#include "common/status_macros.h"
 #include "proto/error_detail.h"
 #include "server/replication/replica_spec.h"
 
@@ -92,11 +93,9 @@ absl::StatusOr<kv::v1::RecordPage> ReadNamedKeys(const DataStore& data,
   kv::v1::RecordPage page;
   size_t bytes = 0;
   for (int i = 0; i < request.keys_size() && bytes < request.page_bytes(); ++i) {
-    auto stored = data.Get(snapshot, ReplicaId(request.replica()), request.keys(i));
-    if (!stored.ok()) {
-      return stored.status();
-    }
-    StoredValue record = std::move(*stored).value_or(StoredValue{.deleted = true});
+    ASSIGN_OR_RETURN(auto stored,
+                     data.Get(snapshot, ReplicaId(request.replica()), request.keys(i)));
+    StoredValue record = std::move(stored).value_or(StoredValue{.deleted = true});
     bytes += kRecordOverheadBytes + request.keys(i).size() + record.value.size();
     AddRecord(request.keys(i), std::move(record), &page);
   }

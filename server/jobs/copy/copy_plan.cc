@@ -5,6 +5,7 @@
 #include <map>
 #include <utility>
 
+#include "common/status_macros.h"
 #include "fmt/format.h"
 #include "proto/error_detail.h"
 #include "server/cluster/controllers/plan_keyspace.h"
@@ -114,21 +115,20 @@ absl::StatusOr<internal::v1::ClusterCommand> PlanCopy(const ClusterView& view,
                                                       MonotonicTime now, const Keyspace& keyspace,
                                                       const KeyspacePolicy& to) {
   absl::Status status = CheckCopy(keyspace, to);
-  auto target = status.ok() ? PlanNewKeyspace(view, liveness, now, keyspace.name(), to) : status;
-  if (!target.ok()) {
-    return target.status();
-  }
+  ASSIGN_OR_RETURN(auto target, status.ok()
+                                    ? PlanNewKeyspace(view, liveness, now, keyspace.name(), to)
+                                    : status);
   const NodeConditions nodes(view.state(), observed);
   uint64_t bytes = DiskBytesOf(keyspace, nodes);
   if (const Keyspace* const replaced =
           FindKeyspaceById(view.state(), keyspace.copy().target_id())) {
     bytes -= std::min(bytes, DiskBytesOf(*replaced, nodes));
   }
-  if (status = CheckCopyFits(view, observed, bytes, *target); !status.ok()) {
+  if (status = CheckCopyFits(view, observed, bytes, target); !status.ok()) {
     return status;
   }
   internal::v1::ClusterCommand command = CopyStepOf(internal::v1::CopyStep::KIND_BEGIN, keyspace);
-  *command.mutable_copy_step()->mutable_target()->mutable_keyspace() = *std::move(target);
+  *command.mutable_copy_step()->mutable_target()->mutable_keyspace() = std::move(target);
   command.mutable_copy_step()->mutable_target()->set_planned_epoch(view.epoch());
   return command;
 }

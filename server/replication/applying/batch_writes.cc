@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "common/status_macros.h"
 #include "server/replication/applying/command_keys.h"
 #include "server/replication/expiry_time.h"
 
@@ -67,14 +68,12 @@ absl::Status BatchWrites::ReadKeys(const BatchCommand& batch) {
   size_t bytes_left = kTouchedBytesMax;
   for (const std::string_view key : in_order) {
     const Need& need = needs[key];
-    auto current = writes_.Read(key, std::max(need.bytes, need.touched ? bytes_left : 0));
-    if (!current.ok()) {
-      return current.status();
-    }
-    if (const auto& value = current->value; need.touched && value) {
+    ASSIGN_OR_RETURN(auto current,
+                     writes_.Read(key, std::max(need.bytes, need.touched ? bytes_left : 0)));
+    if (const auto& value = current.value; need.touched && value) {
       bytes_left -= std::min(bytes_left, value->size());
     }
-    keys_.emplace(key, *std::move(current));
+    keys_.emplace(key, std::move(current));
   }
   return absl::OkStatus();
 }
@@ -125,9 +124,7 @@ AppliedResult BatchWrites::Preview(const BatchStep& step) const {
 
 absl::StatusOr<BatchWrites::StepResults> BatchWrites::ApplySteps(
     const Command& command, const DeduplicationTable& deduplication, uint64_t last_stamp) {
-  if (absl::Status read = ReadKeys(command.batch()); !read.ok()) {
-    return read;
-  }
+  RETURN_IF_ERROR(ReadKeys(command.batch()));
   const bool named = DeduplicationTable::IsValid(command.request_id());
   StepResults applied{.last_stamp = last_stamp};
   bool full = false;
@@ -178,22 +175,19 @@ absl::Status BatchWrites::ReadValues(const BatchCommand& batch, size_t bytes,
     if (!step.has_get()) {
       continue;
     }
-    auto stored = data_.Read(step.get());
-    if (!stored.ok()) {
-      return stored.status();
-    }
-    if (!stored->has_value()) {
+    ASSIGN_OR_RETURN(auto stored, data_.Read(step.get()));
+    if (!stored.has_value()) {
       continue;
     }
-    bytes += (*stored)->value.size();
+    bytes += stored->value.size();
     if (bytes > kAtomicReadBytesMax) {
       result->clear_steps();
       result->set_answer_too_large(true);
       return absl::OkStatus();
     }
-    read->set_version((*stored)->version.ToBytes());
-    read->set_ttl_ms(TtlMsLeft((*stored)->expiry_us, data_.age_us));
-    read->set_value(std::move((*stored)->value));
+    read->set_version(stored->version.ToBytes());
+    read->set_ttl_ms(TtlMsLeft(stored->expiry_us, data_.age_us));
+    read->set_value(std::move(stored->value));
   }
   return absl::OkStatus();
 }
@@ -221,9 +215,7 @@ bool BatchWrites::CheckSteps(const BatchCommand& batch, AppliedResult* result) c
 
 absl::StatusOr<AppliedResult> BatchWrites::ApplyAtomic(const BatchCommand& batch, uint64_t stamp,
                                                        AtomicOptions options) {
-  if (absl::Status read = ReadKeys(batch); !read.ok()) {
-    return read;
-  }
+  RETURN_IF_ERROR(ReadKeys(batch));
   AppliedResult result;
   if (!CheckSteps(batch, &result)) {
     return result;
@@ -234,9 +226,7 @@ absl::StatusOr<AppliedResult> BatchWrites::ApplyAtomic(const BatchCommand& batch
     result.set_answer_too_large(true);
     return result;
   }
-  if (absl::Status read = ReadValues(batch, options.bytes_read, &result); !read.ok()) {
-    return read;
-  }
+  RETURN_IF_ERROR(ReadValues(batch, options.bytes_read, &result));
   if (result.answer_too_large()) {
     return result;
   }

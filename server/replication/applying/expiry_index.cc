@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "common/check.h"
+#include "common/status_macros.h"
 #include "server/replication/applying/command_keys.h"
 #include "server/replication/expiry_time.h"
 
@@ -25,39 +26,33 @@ absl::StatusOr<uint64_t> ExpiryIndex::Expire(uint32_t rows_max) const {
   if (*data_.next_due_us == 0) {
     return 0;
   }
-  const auto due =
-      data_.store.ReadExpiryRows(data_.replica, {.from_us = *data_.next_due_us,
-                                                 .through_us = data_.age_us,
-                                                 .rows_max = std::min(rows_max, kRowsMax)});
-  if (!due.ok()) {
-    return due.status();
-  }
+  ASSIGN_OR_RETURN(const auto due, data_.store.ReadExpiryRows(
+                                       data_.replica, {.from_us = *data_.next_due_us,
+                                                       .through_us = data_.age_us,
+                                                       .rows_max = std::min(rows_max, kRowsMax)}));
   std::vector<bool> goes;  // of the rows that are taken
   // Each key is read once: one that was written a thousand times has as many rows.
   std::map<std::string_view, uint64_t> expiries;
-  for (size_t bytes = 0; goes.size() < due->rows.size() && bytes < kValueBytesMax;) {
-    const ExpiryRows::Row& row = due->rows[goes.size()];
+  for (size_t bytes = 0; goes.size() < due.rows.size() && bytes < kValueBytesMax;) {
+    const ExpiryRows::Row& row = due.rows[goes.size()];
     const auto [expiry, is_new] = expiries.try_emplace(row.key, 0);
     if (is_new) {
-      const auto stored = data_.Read(row.key, 0);
-      if (!stored.ok()) {
-        return stored.status();
-      }
-      const StoredValue record = stored->value_or(StoredValue());
+      ASSIGN_OR_RETURN(const auto stored, data_.Read(row.key, 0));
+      const StoredValue record = stored.value_or(StoredValue());
       expiry->second = record.expiry_us;
       bytes += record.value_bytes;
     }
     goes.push_back(expiry->second == row.due_us && !data_.IsLocked(row.key));
   }
   for (size_t i = 0; i < goes.size(); ++i) {
-    data_.batch->DeleteExpiryRow(data_.replica, due->rows[i].due_us, due->rows[i].key);
+    data_.batch->DeleteExpiryRow(data_.replica, due.rows[i].due_us, due.rows[i].key);
     if (goes[i]) {
-      data_.Remove(due->rows[i].key);
-      data_.RecordChange(kv::v1::WATCH_EVENT_KIND_EXPIRE, due->rows[i].key);
+      data_.Remove(due.rows[i].key);
+      data_.RecordChange(kv::v1::WATCH_EVENT_KIND_EXPIRE, due.rows[i].key);
     }
   }
   *data_.next_due_us =
-      goes.size() < due->rows.size() ? due->rows[goes.size()].due_us : due->next_due_us;
+      goes.size() < due.rows.size() ? due.rows[goes.size()].due_us : due.next_due_us;
   return static_cast<uint64_t>(std::count(goes.begin(), goes.end(), true));
 }
 
@@ -66,11 +61,8 @@ absl::StatusOr<uint64_t> ExpiryIndex::ExpireKeysOf(const internal::v1::Command& 
   std::vector<std::string_view> expired;
   const CommandKeys keys = KeysReadBy(command, /*with_plain_puts=*/true);
   for (const std::string_view key : std::set(keys.begin(), keys.end())) {
-    const auto stored = data_.Read(key, 0);
-    if (!stored.ok()) {
-      return stored.status();
-    }
-    if (HasExpired(stored->value_or(StoredValue()).expiry_us, through_us) && !data_.IsLocked(key)) {
+    ASSIGN_OR_RETURN(const auto stored, data_.Read(key, 0));
+    if (HasExpired(stored.value_or(StoredValue()).expiry_us, through_us) && !data_.IsLocked(key)) {
       expired.push_back(key);
     }
   }

@@ -1,6 +1,7 @@
 #include "server/replication/applying/key_writes.h"
 
 #include "common/check.h"
+#include "common/status_macros.h"
 #include "common/stored_number.h"
 #include "fmt/format.h"
 #include "server/replication/applying/expiry_index.h"
@@ -52,11 +53,8 @@ AppliedResult ResultWithVersion(const KeyWrites::Current& current) {
 
 absl::StatusOr<KeyWrites::Current> KeyWrites::Read(std::string_view key,
                                                    size_t value_bytes_max) const {
-  auto stored = data_.Read(key, value_bytes_max);
-  if (!stored.ok()) {
-    return stored.status();
-  }
-  std::optional<StoredValue>& found = *stored;
+  ASSIGN_OR_RETURN(auto stored, data_.Read(key, value_bytes_max));
+  std::optional<StoredValue>& found = stored;
   if (!found) {
     return Current();
   }

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "absl/types/span.h"
+#include "common/status_macros.h"
 #include "server/replication/applying/sibling_set.h"
 #include "server/replication/clock_skew.h"
 
@@ -80,11 +81,8 @@ absl::StatusOr<OwnedRecord> TakeNewer(const MergeCommand& merge, const ReplicaDa
   if (!version) {
     return absl::InternalError("a merge without a version");
   }
-  const auto stored = data.Read(merge.key(), 0);
-  if (!stored.ok()) {
-    return stored.status();
-  }
-  const std::optional<StoredValue>& current = *stored;
+  ASSIGN_OR_RETURN(const auto stored, data.Read(merge.key(), 0));
+  const std::optional<StoredValue>& current = stored;
   OwnedRecord record{.key = &merge.key(),
                      .before = current ? std::optional(current->version) : std::nullopt,
                      .version = *version,
@@ -105,27 +103,18 @@ absl::StatusOr<OwnedRecord> TakeNewer(const MergeCommand& merge, const ReplicaDa
   }
   record.maybe_lost = AreClose(current->version, *version);
   if (!record.follows.IsNone()) {
-    if (absl::Status status = FindLost(merge, data, &record); !status.ok()) {
-      return status;
-    }
+    RETURN_IF_ERROR(FindLost(merge, data, &record));
   }
   record.version = std::max(*version, current->version);
   return record;
 }
 
 absl::StatusOr<StoredSiblings> ReadSiblings(const std::string& key, const ReplicaData& data) {
-  const auto stored = data.Read(key);
-  if (!stored.ok()) {
-    return stored.status();
-  }
+  ASSIGN_OR_RETURN(const auto stored, data.Read(key));
   StoredSiblings met;
-  if (stored->has_value()) {
-    met.version = (*stored)->version;
-    auto set = SiblingSet::FromRecord((*stored)->value);
-    if (!set.ok()) {
-      return set.status();
-    }
-    met.set = *std::move(set);
+  if (stored.has_value()) {
+    met.version = stored->version;
+    ASSIGN_OR_RETURN(met.set, SiblingSet::FromRecord(stored->value));
   }
   return met;
 }
@@ -144,12 +133,9 @@ absl::StatusOr<OwnedRecord> UniteSiblings(const MergeCommand& merge, const Repli
   if (!version || !coming.ok()) {
     return absl::InternalError("a sibling merge has an invalid version or record");
   }
-  auto met = ReadSiblings(merge.key(), data);
-  if (!met.ok()) {
-    return met.status();
-  }
-  met->set.Unite(*coming);
-  return RecordOf(merge.key(), *met, version->era());
+  ASSIGN_OR_RETURN(auto met, ReadSiblings(merge.key(), data));
+  met.set.Unite(*coming);
+  return RecordOf(merge.key(), met, version->era());
 }
 
 // `digest` may be null.
@@ -195,13 +181,10 @@ absl::StatusOr<AppliedResult> OwnerRecords::Forget(const internal::v1::ForgetCom
                                                    const ReplicaData& data) {
   for (const internal::v1::ForgetCommand::Record& record : forget.records()) {
     const auto version = Version::FromBytes(record.version());
-    const auto current = data.VersionOf(record.key());
-    if (!current.ok()) {
-      return current.status();
-    }
-    if (version && current->has_value() && **current <= *version) {
+    ASSIGN_OR_RETURN(const auto current, data.VersionOf(record.key()));
+    if (version && current.has_value() && *current <= *version) {
       if (digest_ != nullptr) {
-        digest_->Remove(record.key(), **current);
+        digest_->Remove(record.key(), *current);
       }
       data.Remove(record.key());
     }
@@ -219,20 +202,18 @@ absl::StatusOr<AppliedResult> OwnerRecords::Merge(const Merges& merges, const Re
       result.set_fenced(true);
       return result;
     }
-    auto record = merge.siblings() ? UniteSiblings(merge, data) : TakeNewer(merge, data);
-    if (!record.ok()) {
-      return record.status();
+    ASSIGN_OR_RETURN(auto record,
+                     merge.siblings() ? UniteSiblings(merge, data) : TakeNewer(merge, data));
+    result.set_version(record.version.ToBytes());
+    result.set_maybe_lost(record.maybe_lost);
+    if (record.replaced) {
+      *result.mutable_replaced() = *std::move(record.replaced);
     }
-    result.set_version(record->version.ToBytes());
-    result.set_maybe_lost(record->maybe_lost);
-    if (record->replaced) {
-      *result.mutable_replaced() = *std::move(record->replaced);
+    if (record.lost) {
+      *result.mutable_lost() = *std::move(record.lost);
     }
-    if (record->lost) {
-      *result.mutable_lost() = *std::move(record->lost);
-    }
-    if (record->before != record->version) {
-      newer.push_back(*std::move(record));
+    if (record.before != record.version) {
+      newer.push_back(std::move(record));
     }
   }
   // Write only after all checks have passed, so that the merges are atomic.
@@ -250,19 +231,16 @@ absl::StatusOr<AppliedResult> OwnerRecords::Write(const internal::v1::SiblingWri
     result.set_fenced(true);
     return result;
   }
-  auto met = ReadSiblings(write.key(), data);
-  if (!met.ok()) {
-    return met.status();
-  }
-  met->set.Write(SeenIn(write.seen()), data.replica.value(), stamp,
-                 write.deleted() ? std::nullopt : std::optional(write.value()));
-  if (const size_t count = met->set.values().size();
+  ASSIGN_OR_RETURN(auto met, ReadSiblings(write.key(), data));
+  met.set.Write(SeenIn(write.seen()), data.replica.value(), stamp,
+                write.deleted() ? std::nullopt : std::optional(write.value()));
+  if (const size_t count = met.set.values().size();
       count > 1 && !write.deleted() &&
-      (count > kSiblingsMax || met->set.ByteSize() > kSiblingBytesMax)) {
+      (count > kSiblingsMax || met.set.ByteSize() > kSiblingBytesMax)) {
     result.set_too_many_siblings(true);
     return result;
   }
-  OwnedRecord record = RecordOf(write.key(), *met, write.era());
+  OwnedRecord record = RecordOf(write.key(), met, write.era());
   Keep(record, data, marks, digest_.get());
   result.set_version(record.version.ToBytes());
   result.set_value(std::move(record.united));

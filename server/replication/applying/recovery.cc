@@ -5,6 +5,7 @@
 #include <string>
 #include <utility>
 
+#include "common/status_macros.h"
 #include "fmt/format.h"
 #include "raft/configuration.h"
 #include "raft/lives.h"
@@ -23,11 +24,8 @@ constexpr uint32_t kMetaFormat = 1;
 // not replaced yet waits until it has. A later one means that the spec is out of date, and nothing
 // is removed.
 absl::Status DestroyEarlier(HostContext& context, const ReplicaSpec& spec) {
-  const auto groups = context.log->ListGroups();
-  if (!groups.ok()) {
-    return groups.status();
-  }
-  for (const LogGroupInfo& info : *groups) {
+  ASSIGN_OR_RETURN(const auto groups, context.log->ListGroups());
+  for (const LogGroupInfo& info : groups) {
     if (info.group != spec.group) {
       continue;
     }
@@ -37,9 +35,7 @@ absl::Status DestroyEarlier(HostContext& context, const ReplicaSpec& spec) {
     }
     LogInfo("replica/earlier_incarnation_removed",
             {{"group", spec.group.value()}, {"incarnation", info.replica.value()}});
-    if (absl::Status status = context.log->DestroyGroup(spec.group); !status.ok()) {
-      return status;
-    }
+    RETURN_IF_ERROR(context.log->DestroyGroup(spec.group));
     return info.replica.IsZero() || spec.Names(info.replica)
                ? absl::OkStatus()
                : context.data->DestroyReplica(info.replica);
@@ -60,9 +56,7 @@ absl::StatusOr<std::shared_ptr<GroupLog>> OpenLog(HostContext& context, const Re
   if (log.ok() || !absl::IsFailedPrecondition(log.status())) {
     return log;
   }
-  if (absl::Status status = DestroyEarlier(context, spec); !status.ok()) {
-    return status;
-  }
+  RETURN_IF_ERROR(DestroyEarlier(context, spec));
   return context.log->OpenGroup(spec.group, spec.self, founding, life, all_synced);
 }
 
@@ -77,9 +71,7 @@ absl::StatusOr<std::shared_ptr<GroupLog>> OpenLog(HostContext& context, const Re
 absl::Status ReconcileLogWithData(HostContext& context, ReplicaId replica, const GroupLog& log,
                                   const internal::v1::ReplicaMeta& meta) {
   const raft::LogIndex applied(meta.applied_index());
-  if (absl::Status gap = CheckNoGap(applied, log); !gap.ok()) {
-    return gap;
-  }
+  RETURN_IF_ERROR(CheckNoGap(applied, log));
   const auto term = log.TermAt(applied);
   if (applied.IsZero() || (term.ok() && term->value() == meta.applied_term())) {
     return absl::OkStatus();
@@ -119,10 +111,7 @@ absl::StatusOr<std::shared_ptr<GroupLog>> CureOwner(HostContext& context, const 
   }
   state.cured = state.life;
   state.term = std::max(state.term, applied);  // safe: a sole voter only votes for itself
-  const absl::Status cured = context.log->Append({{.group = spec.group, .hard_state = state}});
-  if (!cured.ok()) {
-    return cured;
-  }
+  RETURN_IF_ERROR(context.log->Append({{.group = spec.group, .hard_state = state}}));
   // Reopen the log, since it keeps returning the hard state that it was opened with.
   context.log->CloseGroup(spec.group);
   return OpenLog(context, spec);
@@ -142,10 +131,7 @@ absl::StatusOr<std::optional<internal::v1::ReplicaMeta>> LoadMeta(HostContext& c
 
 absl::StatusOr<DeduplicationTable> LoadDeduplicationTable(HostContext& context, ReplicaId replica,
                                                           const internal::v1::ReplicaMeta& meta) {
-  const auto rows = context.data->LoadRequestRows(replica, meta.requests_from());
-  if (!rows.ok()) {
-    return rows.status();
-  }
+  ASSIGN_OR_RETURN(const auto rows, context.data->LoadRequestRows(replica, meta.requests_from()));
   DeduplicationTable deduplication(
       {.rows_max = context.options.request_rows_max,
        .bytes_max = context.options.request_answer_bytes_max,
@@ -153,7 +139,7 @@ absl::StatusOr<DeduplicationTable> LoadDeduplicationTable(HostContext& context, 
            std::chrono::duration_cast<std::chrono::microseconds>(context.options.request_age_max)},
       EvictedTimes(meta));
   deduplication.ahead().Merge(meta.ahead());
-  for (const auto& [row, record] : *rows) {
+  for (const auto& [row, record] : rows) {
     deduplication.Restore(row, record);
   }
   return deduplication;
@@ -161,34 +147,25 @@ absl::StatusOr<DeduplicationTable> LoadDeduplicationTable(HostContext& context, 
 
 absl::StatusOr<std::shared_ptr<ReplicaState>> LoadState(HostContext& context,
                                                         const ReplicaSpec& spec) {
-  auto stored = LoadMeta(context, spec.self);
-  if (!stored.ok()) {
-    return stored.status();
-  }
+  ASSIGN_OR_RETURN(auto stored, LoadMeta(context, spec.self));
   internal::v1::ReplicaMeta meta;
-  if (stored->has_value()) {
-    meta = *std::move(*stored);
+  if (stored.has_value()) {
+    meta = *std::move(stored);
   } else {
     meta.set_format(kMetaFormat);
   }
   // The spec's era is higher after a forced recovery. The log then starts where the data ends.
   meta.set_era(std::max(meta.era(), spec.era));
-  auto deduplication = LoadDeduplicationTable(context, spec.self, meta);
-  if (!deduplication.ok()) {
-    return deduplication.status();
-  }
-  return std::make_shared<ReplicaState>(spec, std::move(meta), *std::move(deduplication),
+  ASSIGN_OR_RETURN(auto deduplication, LoadDeduplicationTable(context, spec.self, meta));
+  return std::make_shared<ReplicaState>(spec, std::move(meta), std::move(deduplication),
                                         context.options.feature_level);
 }
 
 absl::Status LoadTransactions(HostContext& context, ReplicaState* state) {
   state->transactions() = TransactionTable();
   for (const uint64_t index : state->meta().transactions()) {
-    auto record = context.data->LoadTransaction(state->replica(), index);
-    if (!record.ok()) {
-      return record.status();
-    }
-    state->transactions().Add(index, *std::move(record));
+    ASSIGN_OR_RETURN(auto record, context.data->LoadTransaction(state->replica(), index));
+    state->transactions().Add(index, std::move(record));
   }
   PublishTransactions(context, *state);
   context.directory.FindOrMake(state->group())->closed = state->IsClosed();
@@ -224,23 +201,15 @@ void PublishTransactions(HostContext& context, ReplicaState& state) {
 }
 
 absl::Status ReloadState(HostContext& context, ReplicaState* state) {
-  auto meta = LoadMeta(context, state->replica());
-  if (!meta.ok()) {
-    return meta.status();
-  }
-  if (!meta->has_value()) {
+  ASSIGN_OR_RETURN(auto meta, LoadMeta(context, state->replica()));
+  if (!meta.has_value()) {
     return absl::DataLossError("the snapshot left no record of its replica");
   }
-  auto deduplication = LoadDeduplicationTable(context, state->replica(), **meta);
-  if (!deduplication.ok()) {
-    return deduplication.status();
-  }
+  ASSIGN_OR_RETURN(auto deduplication, LoadDeduplicationTable(context, state->replica(), *meta));
   // The snapshot has an older era if its leader has applied nothing since a forced recovery.
-  (*meta)->set_era(std::max((*meta)->era(), state->meta().era()));
-  state->Reload(*std::move(*meta), *std::move(deduplication));
-  if (absl::Status status = LoadTransactions(context, state); !status.ok()) {
-    return status;
-  }
+  meta->set_era(std::max(meta->era(), state->meta().era()));
+  state->Reload(*std::move(meta), std::move(deduplication));
+  RETURN_IF_ERROR(LoadTransactions(context, state));
   context.SawStamp(state->meta().last_stamp());
   context.directory.FindOrMake(state->group())->applied.Publish(state->Position());
   return RestoreCluster(context, state->group(), state->replica());
@@ -251,33 +220,23 @@ absl::StatusOr<RecoveredReplica> RecoverReplica(HostContext& context, const Repl
   if (!log.ok()) {
     return log.status();
   }
-  auto state = LoadState(context, spec);
-  if (!state.ok()) {
-    return state.status();
-  }
+  ASSIGN_OR_RETURN(auto state, LoadState(context, spec));
   // Either nothing is applied yet, or an older version wrote this, which never truncated its log.
-  if (const auto& meta = (*state)->meta(); meta.configuration().empty()) {
-    (*state)->BeginWith((*log)->ConfigurationAt(raft::LogIndex(meta.applied_index())));
+  if (const auto& meta = state->meta(); meta.configuration().empty()) {
+    state->BeginWith((*log)->ConfigurationAt(raft::LogIndex(meta.applied_index())));
   }
-  if (absl::Status status = ReconcileLogWithData(context, spec.self, **log, (*state)->meta());
-      !status.ok()) {
-    return status;
-  }
+  RETURN_IF_ERROR(ReconcileLogWithData(context, spec.self, **log, state->meta()));
   // This must come after ReconcileLogWithData, which tolerates a lost tail only until the replica
   // is cured.
-  log = CureOwner(context, spec, raft::Term((*state)->meta().applied_term()), *std::move(log));
+  log = CureOwner(context, spec, raft::Term(state->meta().applied_term()), *std::move(log));
   if (!log.ok()) {
     return log.status();
   }
-  if (absl::Status status = RestoreCluster(context, spec.group, spec.self); !status.ok()) {
-    return status;
-  }
-  if (absl::Status status = LoadTransactions(context, state->get()); !status.ok()) {
-    return status;
-  }
-  context.SawStamp((*state)->meta().last_stamp());
-  context.directory.FindOrMake(spec.group)->applied.Publish((*state)->Position());
-  return RecoveredReplica{.log = *std::move(log), .state = *std::move(state)};
+  RETURN_IF_ERROR(RestoreCluster(context, spec.group, spec.self));
+  RETURN_IF_ERROR(LoadTransactions(context, state.get()));
+  context.SawStamp(state->meta().last_stamp());
+  context.directory.FindOrMake(spec.group)->applied.Publish(state->Position());
+  return RecoveredReplica{.log = *std::move(log), .state = std::move(state)};
 }
 
 }  // namespace quorate

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "common/check.h"
+#include "common/status_macros.h"
 #include "fmt/format.h"
 #include "proto/error_detail.h"
 #include "server/replication/applying/batch_writes.h"
@@ -201,9 +202,7 @@ absl::StatusOr<ReplicaState::Outcome> ReplicaState::ApplyCommand(const Command& 
                                                                  uint64_t index,
                                                                  const ReplicaData& data,
                                                                  ClusterApplier* cluster) {
-  if (absl::Status known = CheckKnown(command, feature_level_); !known.ok()) {
-    return known;
-  }
+  RETURN_IF_ERROR(CheckKnown(command, feature_level_));
   if (command.has_copy()) {
     return Outcome{ApplyCopy(command, index, data)};
   }
@@ -213,11 +212,8 @@ absl::StatusOr<ReplicaState::Outcome> ReplicaState::ApplyCommand(const Command& 
   const uint64_t through_us =
       std::max(meta_.expired_through_us(), HiddenThrough(command, data.age_us));
   if (transactions_.HasLocks()) {
-    auto stopped = MeetLocks(command, through_us, data);
-    if (!stopped.ok()) {
-      return stopped.status();
-    }
-    if (std::optional<Outcome>& outcome = *stopped) {
+    ASSIGN_OR_RETURN(auto stopped, MeetLocks(command, through_us, data));
+    if (std::optional<Outcome>& outcome = stopped) {
       return *std::move(outcome);
     }
   }
@@ -227,15 +223,12 @@ absl::StatusOr<ReplicaState::Outcome> ReplicaState::ApplyCommand(const Command& 
   // Hiding takes a stamp even if the command is a repeat, so that sessions can wait for it.
   const uint64_t stamp_before = meta_.last_stamp();
   const uint64_t stamp = NextStamp(stamp_before, command.stamp());
-  const auto expired = ExpiryIndex(data).ExpireKeysOf(command, through_us, stamp);
-  if (!expired.ok()) {
-    return expired.status();
-  }
+  ASSIGN_OR_RETURN(const auto expired, ExpiryIndex(data).ExpireKeysOf(command, through_us, stamp));
   meta_.set_last_stamp(stamp);
   auto outcome = ApplyBody(command, index, data, cluster);
   if (outcome.ok()) {
     meta_.set_expired_through_us(through_us);
-    outcome->expired += *expired;
+    outcome->expired += expired;
   } else {
     meta_.set_last_stamp(stamp_before);
   }
@@ -244,11 +237,10 @@ absl::StatusOr<ReplicaState::Outcome> ReplicaState::ApplyCommand(const Command& 
 
 absl::StatusOr<std::optional<ReplicaState::Outcome>> ReplicaState::MeetLocks(
     const Command& command, uint64_t through_us, const ReplicaData& data) {
-  auto found = TransactionWrites(data, &transactions_, &meta_).LockInTheWay(command, through_us);
-  if (!found.ok()) {
-    return found.status();
-  }
-  std::optional<KeyLock>& lock = *found;
+  ASSIGN_OR_RETURN(
+      auto found,
+      TransactionWrites(data, &transactions_, &meta_).LockInTheWay(command, through_us));
+  std::optional<KeyLock>& lock = found;
   // A retry gets its first answer. The steps of a non-atomic batch have ids of their own.
   const bool has_one_id = !command.has_batch() || command.batch().atomic();
   if (!lock || (has_one_id && DeduplicatedAnswer(deduplication_, command))) {
@@ -367,14 +359,11 @@ absl::StatusOr<ReplicaState::Outcome> ReplicaState::ApplyToCluster(
 
 absl::StatusOr<ReplicaState::Outcome> ReplicaState::ApplyExpire(
     const internal::v1::ExpireCommand& command, uint64_t stamp, const ReplicaData& data) {
-  const auto expired = ExpiryIndex(data).Expire(command.rows_max());
-  if (!expired.ok()) {
-    return expired.status();
-  }
+  ASSIGN_OR_RETURN(const auto expired, ExpiryIndex(data).Expire(command.rows_max()));
   // A session that has seen a key gone waits for this at other replicas.
   meta_.set_last_stamp(stamp);
   due_left_ = HasExpired(*data.next_due_us, data.age_us);
-  return Outcome{.answer = WriteAnswer{}, .expired = *expired};
+  return Outcome{.answer = WriteAnswer{}, .expired = expired};
 }
 
 ReplicaState::Outcome ReplicaState::ApplyLoad(const internal::v1::LoadCommand& load, uint64_t stamp,
@@ -421,15 +410,13 @@ absl::StatusOr<AppliedResult> ReplicaState::ApplyOwnerCommand(const Command& com
 absl::StatusOr<ReplicaState::Outcome> ReplicaState::ApplySteps(const Command& command,
                                                                uint64_t index,
                                                                const ReplicaData& data) {
-  auto applied = BatchWrites(data).ApplySteps(command, deduplication_, meta_.last_stamp());
-  if (!applied.ok()) {
-    return applied.status();
+  ASSIGN_OR_RETURN(auto applied,
+                   BatchWrites(data).ApplySteps(command, deduplication_, meta_.last_stamp()));
+  meta_.set_last_stamp(applied.last_stamp);
+  if (applied.row.step_sequences_size() > 0) {
+    Remember(std::move(applied.row), index, data.batch);
   }
-  meta_.set_last_stamp(applied->last_stamp);
-  if (applied->row.step_sequences_size() > 0) {
-    Remember(std::move(applied->row), index, data.batch);
-  }
-  return Outcome{WriteAnswer{.result = std::move(applied->result), .repeated = false}};
+  return Outcome{WriteAnswer{.result = std::move(applied.result), .repeated = false}};
 }
 
 void ReplicaState::Remember(internal::v1::RequestRow row, uint64_t index, ApplyBatch* batch) {

@@ -1,6 +1,7 @@
 // The methods of ReplicaState for copies into new partitions (docs/internals/repartitioning.md).
 #include <algorithm>
 
+#include "common/status_macros.h"
 #include "proto/error_detail.h"
 #include "server/replication/applying/expiry_index.h"
 #include "server/replication/applying/replica_state.h"
@@ -47,9 +48,7 @@ absl::StatusOr<WriteAnswer> ReplicaState::ApplyCopy(const Command& command, uint
   }
   WriteAnswer answer{.result = PositionAfter(index, meta_.last_stamp())};
   if (copy.kind() == CopyCommand::KIND_SETTLE || copy.kind() == CopyCommand::KIND_FENCE) {
-    if (absl::Status status = CheckSettled(); !status.ok()) {
-      return status;
-    }
+    RETURN_IF_ERROR(CheckSettled());
   }
   if (copy.kind() == CopyCommand::KIND_FENCE) {
     meta_.set_fenced_era(meta_.era());

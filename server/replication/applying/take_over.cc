@@ -5,6 +5,7 @@
 #include <string>
 #include <utility>
 
+#include "common/status_macros.h"
 #include "fmt/format.h"
 #include "raft/configuration.h"
 #include "server/replication/applying/recovery.h"
@@ -25,13 +26,10 @@ struct DataEnd {
 };
 
 absl::StatusOr<DataEnd> EndOf(const internal::v1::ReplicaMeta& meta) {
-  auto configuration = raft::DecodeConfiguration(meta.configuration());
-  if (!configuration.ok()) {
-    return configuration.status();
-  }
+  ASSIGN_OR_RETURN(auto configuration, raft::DecodeConfiguration(meta.configuration()));
   return DataEnd{.applied = raft::LogIndex(meta.applied_index()),
                  .term = raft::Term(meta.applied_term()),
-                 .configuration = *std::move(configuration)};
+                 .configuration = std::move(configuration)};
 }
 
 bool Votes(ReplicaId replica, const raft::Configuration& configuration) {
@@ -41,12 +39,9 @@ bool Votes(ReplicaId replica, const raft::Configuration& configuration) {
 // An existing copy is complete and must be reused. After a crash it may be newer than its source,
 // which was partly in memory, and the log may have been truncated since.
 absl::StatusOr<DataEnd> CopyData(HostContext& context, ReplicaId from, ReplicaId to) {
-  const auto copied = context.data->LoadMeta(to);
-  if (!copied.ok()) {
-    return copied.status();
-  }
-  if (copied->has_value()) {
-    auto end = EndOf(**copied);
+  ASSIGN_OR_RETURN(const auto copied, context.data->LoadMeta(to));
+  if (copied.has_value()) {
+    auto end = EndOf(*copied);
     if (end.ok() && Votes(to, end->configuration)) {
       return absl::DataLossError(
           "the recovered replica has already run, but its log is missing or went back");
@@ -60,37 +55,24 @@ absl::StatusOr<DataEnd> CopyData(HostContext& context, ReplicaId from, ReplicaId
   if (!reader.ok()) {
     return reader.status();
   }
-  auto staged = context.data->StageSnapshot(to);
-  if (!staged.ok()) {
-    return staged.status();
-  }
+  ASSIGN_OR_RETURN(auto staged, context.data->StageSnapshot(to));
   SnapshotReader::Chunk chunk;
   while (!chunk.last) {
-    auto next = (*reader)->Next();
-    if (!next.ok()) {
-      return next.status();
-    }
-    chunk = *std::move(next);
-    if (absl::Status status = (*staged)->Add(chunk.content); !status.ok()) {
-      return status;
-    }
+    ASSIGN_OR_RETURN(chunk, (*reader)->Next());
+    RETURN_IF_ERROR(staged->Add(chunk.content));
   }
-  if (absl::Status status = (*staged)->Finish(chunk.stream_checksum); !status.ok()) {
-    return status;
-  }
-  if (absl::Status status = context.data->InstallSnapshot(**staged); !status.ok()) {
+  RETURN_IF_ERROR(staged->Finish(chunk.stream_checksum));
+  if (absl::Status status = context.data->InstallSnapshot(*staged); !status.ok()) {
     context.Poison(status);
     return status;
   }
-  return EndOf((*staged)->meta());
+  return EndOf(staged->meta());
 }
 
 // Returns the append that leaves the survivor's log with one voter, starting where the data ends.
 absl::StatusOr<LogAppend> SoleVoterAppend(const GroupLog& log, const ReplicaSpec& spec,
                                           const DataEnd& data) {
-  if (absl::Status gap = CheckNoGap(data.applied, log); !gap.ok()) {
-    return gap;
-  }
+  RETURN_IF_ERROR(CheckNoGap(data.applied, log));
   LogAppend append{.group = spec.group};
   raft::LogIndex last = log.LastIndex();
   if (const auto term = log.TermAt(data.applied); term.ok() && *term == data.term) {
@@ -119,53 +101,38 @@ absl::StatusOr<LogAppend> SoleVoterAppend(const GroupLog& log, const ReplicaSpec
 
 absl::Status TakeOverLog(HostContext& context, const ReplicaSpec& spec, const DataEnd& data) {
   context.log->CloseGroup(spec.group);
-  const auto log =
+  ASSIGN_OR_RETURN(
+      const auto log,
       context.log->OpenGroup(spec.group, spec.recovered_from, {}, context.options.power_losses,
-                             /*all_synced=*/!spec.buffered && !spec.was_buffered);
-  if (!log.ok()) {
-    return log.status();
-  }
-  auto append = SoleVoterAppend(**log, spec, data);
-  if (!append.ok()) {
-    return append.status();
-  }
-  if (absl::Status status = context.log->Append({*std::move(append)}); !status.ok()) {
-    return status;
-  }
+                             /*all_synced=*/!spec.buffered && !spec.was_buffered));
+  ASSIGN_OR_RETURN(auto append, SoleVoterAppend(*log, spec, data));
+  RETURN_IF_ERROR(context.log->Append({std::move(append)}));
   return context.log->ReassignGroup(spec.group, spec.self);
 }
 
 }  // namespace
 
 absl::Status TakeOver(HostContext& context, const ReplicaSpec& spec) {
-  const auto owner = context.log->OwnerOf(spec.group);
-  if (!owner.ok()) {
-    return owner.status();
-  }
-  if (*owner != spec.self) {
-    if (!owner->IsZero() && *owner != spec.recovered_from) {
+  ASSIGN_OR_RETURN(const auto owner, context.log->OwnerOf(spec.group));
+  if (owner != spec.self) {
+    if (!owner.IsZero() && owner != spec.recovered_from) {
       return absl::FailedPreconditionError(
           fmt::format("the log here belongs to incarnation {}, not to the chosen survivor {}",
-                      owner->value(), spec.recovered_from.value()));
+                      owner.value(), spec.recovered_from.value()));
     }
-    const auto data = CopyData(context, spec.recovered_from, spec.self);
-    if (!data.ok()) {
-      return data.status();
-    }
-    if (owner->IsZero() && data->applied.IsZero()) {
+    ASSIGN_OR_RETURN(const auto data, CopyData(context, spec.recovered_from, spec.self));
+    if (owner.IsZero() && data.applied.IsZero()) {
       return absl::DataLossError(
           fmt::format("there is nothing here of incarnation {}, the chosen survivor",
                       spec.recovered_from.value()));
     }
-    if (absl::Status status = TakeOverLog(context, spec, *data); !status.ok()) {
-      return status;
-    }
+    RETURN_IF_ERROR(TakeOverLog(context, spec, data));
     LogWarning("replica/recovered_alone", {{"group", spec.group.value()},
                                            {"keyspace", spec.keyspace},
                                            {"partition", spec.partition},
                                            {"survivor", spec.recovered_from.value()},
                                            {"incarnation", spec.self.value()},
-                                           {"applied", data->applied.value()}});
+                                           {"applied", data.applied.value()}});
   }
   // What is left of the survivor is of no use any more, and no reason not to serve.
   const auto left = context.data->LoadMeta(spec.recovered_from);

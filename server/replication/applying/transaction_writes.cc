@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "common/status_macros.h"
 #include "proto/error_detail.h"
 #include "server/replication/applying/batch_writes.h"
 #include "server/replication/applying/command_keys.h"
@@ -65,11 +66,8 @@ absl::StatusOr<std::optional<KeyLock>> TransactionWrites::LockInTheWay(
     // The command would first remove an expired record. If it shared the lock instead, overlapping
     // transactions could keep the record alive for ever.
     if (!overwrites && table_->IsLocked(key)) {
-      const auto stored = data_.Read(key, 0);
-      if (!stored.ok()) {
-        return stored.status();
-      }
-      overwrites = HasExpired(stored->value_or(StoredValue()).expiry_us, hidden_through_us);
+      ASSIGN_OR_RETURN(const auto stored, data_.Read(key, 0));
+      overwrites = HasExpired(stored.value_or(StoredValue()).expiry_us, hidden_through_us);
     }
     auto lock = table_->LockOn(key, overwrites ? kAll : kExclusive);
     if (lock && (!oldest || lock->began_us < oldest->began_us)) {
@@ -177,11 +175,8 @@ absl::StatusOr<AppliedResult> TransactionWrites::Finish(const TransactionCommand
     if (meta_->expired_through_us() == 0) {
       continue;  // nothing was ever due
     }
-    const auto stored = data_.Read(KeyOfStep(each), 0);
-    if (!stored.ok()) {
-      return stored.status();
-    }
-    const uint64_t due_us = stored->value_or(StoredValue()).expiry_us;
+    ASSIGN_OR_RETURN(const auto stored, data_.Read(KeyOfStep(each), 0));
+    const uint64_t due_us = stored.value_or(StoredValue()).expiry_us;
     if (HasExpired(due_us, meta_->expired_through_us())) {
       overdue.emplace_back(due_us, KeyOfStep(each));
     }

@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "common/status_macros.h"
 #include "server/replication/applying/clients_ahead.h"
 #include "server/replication/applying/command_chunks.h"
 #include "server/replication/applying/command_keys.h"
@@ -74,16 +75,13 @@ absl::StatusOr<raft::LogIndex> Group::Propose(WriteRequest& request, MonotonicTi
   } else if (BypassesLimits(request.command()) && !EndsTransaction(request.command())) {
     node_.ReleaseChunks();  // a backup's snapshot and a cutover have little time
   }
-  const auto position =
-      chunks.empty() ? node_.Propose(std::move(payload), now) : node_.ProposeChunks(chunks, now);
-  if (!position.ok()) {
-    return position.status();
-  }
-  recent_values_.Add(request.command(), position->index);
+  ASSIGN_OR_RETURN(const auto position, chunks.empty() ? node_.Propose(std::move(payload), now)
+                                                       : node_.ProposeChunks(chunks, now));
+  recent_values_.Add(request.command(), position.index);
   times_.Proposed(stamp, now);
   context_->SawStamp(stamp);
-  request.MarkProposed(position->term, position->index);
-  return position->index;
+  request.MarkProposed(position.term, position.index);
+  return position.index;
 }
 
 // Bypasses the limits on pending writes and log size, which must not keep records alive.

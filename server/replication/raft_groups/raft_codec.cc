@@ -7,6 +7,7 @@
 #include <variant>
 #include <vector>
 
+#include "common/status_macros.h"
 #include "fmt/format.h"
 
 namespace quorate {
@@ -126,18 +127,15 @@ absl::StatusOr<raft::MessageBody> DecodeAppend(wire::AppendRequest& from, uint64
   body.entries.reserve(count);
   uint64_t last_term = from.previous_term();
   for (uint64_t i = 0; i < count; ++i) {
-    auto entry = DecodeEntry(*from.mutable_entries(static_cast<int>(i)),
-                             from.previous_index() + 1 + i, term);
-    if (!entry.ok()) {
-      return entry.status();
-    }
+    ASSIGN_OR_RETURN(auto entry, DecodeEntry(*from.mutable_entries(static_cast<int>(i)),
+                                             from.previous_index() + 1 + i, term));
     // Terms never fall along a log (Raft paper, section 5.4.1 rests on it).
-    if (entry->term.value() < last_term) {
+    if (entry.term.value() < last_term) {
       return Malformed(
-          fmt::format("entry {} of a term before its predecessor's", entry->index.value()));
+          fmt::format("entry {} of a term before its predecessor's", entry.index.value()));
     }
-    last_term = entry->term.value();
-    body.entries.push_back(*std::move(entry));
+    last_term = entry.term.value();
+    body.entries.push_back(std::move(entry));
   }
   return body;
 }
@@ -214,16 +212,13 @@ absl::StatusOr<GroupMessage> DecodeRaftMessage(internal::v1::RaftMessage wire) {
     return Malformed(fmt::format("recovered from {} of {} power losses",
                                  wire.power_losses_recovered(), wire.power_losses()));
   }
-  auto body = DecodeBody(wire);
-  if (!body.ok()) {
-    return body.status();
-  }
+  ASSIGN_OR_RETURN(auto body, DecodeBody(wire));
   return GroupMessage{
       .group = GroupId(wire.group_id()),
       .message = {.from = ReplicaId(wire.from()),
                   .to = ReplicaId(wire.to()),
                   .term = Term(wire.term()),
-                  .body = *std::move(body),
+                  .body = std::move(body),
                   .life = wire.power_losses(),
                   .cured = wire.power_losses_recovered()},
       .sampled = {wire.append_request().sampled().begin(), wire.append_request().sampled().end()}};

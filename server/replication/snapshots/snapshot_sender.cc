@@ -4,6 +4,7 @@
 #include <atomic>
 #include <utility>
 
+#include "common/status_macros.h"
 #include "fmt/format.h"
 #include "server/runtime/log.h"
 #include "server/storage/data_store.h"
@@ -194,11 +195,7 @@ absl::StatusOr<SnapshotReader::Chunk> SnapshotSender::ReadNext(Stream& stream) {
     // Pin the log first, since the receiver needs the entries after the snapshot. A worker that saw
     // no hold checked earlier, so the snapshot covers all that it truncates (Group::TruncateLog).
     stream.log_hold = HoldLog(stream.route.group);
-    auto reader = context_->data->ReadReplica(stream.route.from);
-    if (!reader.ok()) {
-      return reader.status();
-    }
-    stream.reader = *std::move(reader);
+    ASSIGN_OR_RETURN(stream.reader, context_->data->ReadReplica(stream.route.from));
   }
   return stream.reader->Next();
 }

@@ -4,6 +4,7 @@
 #include <grpcpp/security/server_credentials.h>
 #include <unistd.h>
 
+#include "common/status_macros.h"
 #include "common/tls/grpc_exit.h"
 #include "server/runtime/tls/node_tls.h"
 
@@ -59,13 +60,10 @@ class FreshCredentials final : public grpc::ServerCredentials {
 }  // namespace
 
 absl::StatusOr<std::unique_ptr<GrpcPort>> GrpcPort::Listen(const GrpcPortOptions& options) {
-  auto acceptor =
-      GrpcAcceptor::Listen(options.address, "--" + options.option, options.connections_max);
-  if (!acceptor.ok()) {
-    return acceptor.status();
-  }
+  ASSIGN_OR_RETURN(auto acceptor, GrpcAcceptor::Listen(options.address, "--" + options.option,
+                                                       options.connections_max));
   std::unique_ptr<GrpcPort> port(new GrpcPort(options));
-  port->acceptor_ = *std::move(acceptor);
+  port->acceptor_ = std::move(acceptor);
   return port;
 }
 

@@ -2,28 +2,26 @@
 
 #include <utility>
 
+#include "common/status_macros.h"
 #include "server/runtime/log.h"
 
 namespace quorate {
 namespace {
 
 absl::StatusOr<NodeKeys> JudgeNodeKeys(TlsTexts texts, const TlsPaths& paths, WallSeconds now) {
-  auto material = ParseTlsTexts(texts, paths);
-  if (!material.ok()) {
-    return material.status();
-  }
-  const Certificates& chain = material->chain;
-  const auto until = VerifyChain(chain, material->authorities, TlsSide::kServer, now);
-  const auto serving = ServingContext(*material);
+  ASSIGN_OR_RETURN(auto material, ParseTlsTexts(texts, paths));
+  const Certificates& chain = material.chain;
+  const auto until = VerifyChain(chain, material.authorities, TlsSide::kServer, now);
+  const auto serving = ServingContext(material);
   absl::Status status = CheckNamedNode(chain.front());
   status.Update(until.status());
-  status.Update(VerifyChain(chain, material->authorities, TlsSide::kClient, now).status());
+  status.Update(VerifyChain(chain, material.authorities, TlsSide::kClient, now).status());
   status.Update(serving.status());
   if (!status.ok()) {
     return InFile(paths.cert, status);
   }
   return NodeKeys{.texts = std::move(texts),
-                  .material = *std::move(material),
+                  .material = std::move(material),
                   .serving = *serving,
                   .valid_until = *until};
 }
@@ -37,9 +35,7 @@ absl::StatusOr<std::unique_ptr<NodeTls>> NodeTls::Open(TlsMode mode, TlsPaths pa
     return absl::InvalidArgumentError("a node with TLS needs a certificate");
   }
   std::unique_ptr<NodeTls> tls(new NodeTls(mode, std::move(paths), clock, metrics));
-  if (absl::Status status = tls->Reload(); !status.ok()) {
-    return status;
-  }
+  RETURN_IF_ERROR(tls->Reload());
   return tls;
 }
 
@@ -76,23 +72,17 @@ absl::Status NodeTls::Reload() {
   if (mode_ == TlsMode::kOff) {
     return absl::OkStatus();
   }
-  auto texts = ReadTlsTexts(paths_);
-  if (!texts.ok()) {
-    return texts.status();
-  }
-  if (const auto used = keys(); used != nullptr && used->texts == *texts) {
+  ASSIGN_OR_RETURN(auto texts, ReadTlsTexts(paths_));
+  if (const auto used = keys(); used != nullptr && used->texts == texts) {
     return absl::OkStatus();
   }
-  auto judged = JudgeNodeKeys(*std::move(texts), paths_, WallSecondsOf(*clock_));
-  if (!judged.ok()) {
-    return judged.status();
-  }
+  ASSIGN_OR_RETURN(auto judged, JudgeNodeKeys(std::move(texts), paths_, WallSecondsOf(*clock_)));
   LogInfo("tls/files_taken", {{"mode", kTlsModeNames.at(static_cast<size_t>(mode_))},
-                              {"issuer", judged->material.chain.front().issuer()},
-                              {"valid_until", DateText(judged->valid_until)},
-                              {"authorities", judged->material.authorities.size()}});
+                              {"issuer", judged.material.chain.front().issuer()},
+                              {"valid_until", DateText(judged.valid_until)},
+                              {"authorities", judged.material.authorities.size()}});
   MutexLock lock(&mutex_);
-  keys_ = std::make_shared<const NodeKeys>(*std::move(judged));
+  keys_ = std::make_shared<const NodeKeys>(std::move(judged));
   return absl::OkStatus();
 }
 

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "common/status_macros.h"
 #include "fmt/format.h"
 #include "proto/error_detail.h"
 #include "server/cluster/state/access.h"
@@ -80,11 +81,7 @@ absl::Status Guard::Enter(CallState* state, const google::protobuf::Message* req
   state->view_ = parts_.view->Newest();
   // Otherwise the call would be authorized without a state, and served by one that arrives later.
   if (state->view_ == nullptr && call.needs_cluster()) {
-    auto served = parts_.view->Served();
-    if (!served.ok()) {
-      return served.status();
-    }
-    state->view_ = *std::move(served);
+    ASSIGN_OR_RETURN(state->view_, parts_.view->Served());
   }
   absl::Status status = CheckCaller(state, request);
   state->entered_ = true;

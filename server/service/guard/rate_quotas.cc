@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <chrono>
 
+#include "common/status_macros.h"
 #include "fmt/format.h"
 #include "proto/error_detail.h"
 
@@ -64,11 +65,8 @@ absl::Status RateQuotas::Take(const std::string& keyspace, const kv::v1::Keyspac
   debts.bytes.SetQuota(rule.bytes_per_second());
   const bool by_bytes = debts.bytes.paid_at > debts.operations.paid_at;
   debts.answer_bytes.SetQuota(rule.bytes_per_second());
-  if (absl::Status status = by_bytes ? debts.bytes.Check(keyspace, "bytes", now)
-                                     : debts.operations.Check(keyspace, "operations", now);
-      !status.ok()) {
-    return status;
-  }
+  RETURN_IF_ERROR(by_bytes ? debts.bytes.Check(keyspace, "bytes", now)
+                           : debts.operations.Check(keyspace, "operations", now));
   debts.operations.Add(use.operations, now);
   debts.bytes.Add(use.bytes, now);
   return absl::OkStatus();

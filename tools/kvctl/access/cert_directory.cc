@@ -9,6 +9,7 @@
 #include <system_error>
 
 #include "common/clock.h"
+#include "common/status_macros.h"
 #include "common/tls/tls_material.h"
 #include "fmt/format.h"
 #include "tools/kvctl/cli/config_file.h"
@@ -33,9 +34,7 @@ absl::Status CannotWrite(const std::string& path) {
 // Writes a file next to `path` with the same owner and mode, so that a node can still read it.
 absl::Status WriteBeside(const std::string& path, const std::string& text, mode_t mode) {
   const std::string next = path + kNextEnding;
-  if (absl::Status status = WriteAtomically(text, next); !status.ok()) {
-    return status;
-  }
+  RETURN_IF_ERROR(WriteAtomically(text, next));
   struct stat old{};
   const bool replaces = stat(path.c_str(), &old) == 0;
   const bool done = (!replaces || chown(next.c_str(), old.st_uid, old.st_gid) == 0) &&

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "client/src/admin/policy_knobs.h"
+#include "common/status_macros.h"
 #include "common/text_parsing.h"
 #include "fmt/format.h"
 #include "tools/kvctl/admin/policy_text.h"
@@ -101,11 +102,9 @@ absl::StatusOr<client::PolicyKnobs> KnobsOf(const PolicyFlags& flags) {
   client::PolicyKnobs knobs;
   for (const KeyspaceSetting& setting : KeyspaceSettings()) {
     const auto given = flags.find(setting.flag);
-    const auto value = ValueOfFlag(setting, given == flags.end() ? PolicyFlag() : given->second);
-    if (!value.ok()) {
-      return value.status();
-    }
-    if (const auto& number = *value) {
+    ASSIGN_OR_RETURN(const auto value,
+                     ValueOfFlag(setting, given == flags.end() ? PolicyFlag() : given->second));
+    if (const auto& number = value) {
       client::SetKnob(setting.name, *number, &knobs);
     }
   }

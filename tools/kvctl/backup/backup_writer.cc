@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "common/routing_key.h"
+#include "common/status_macros.h"
 #include "fmt/format.h"
 #include "proto/error_detail.h"
 #include "tools/kvctl/backup/encryption.h"
@@ -86,19 +87,15 @@ void BackupWriter::OpenNew() {
 
 absl::Status BackupWriter::Resume() {
   const auto cluster = link_->Call(kv::v1::GetClusterStateRequest());
-  const auto backups = cluster.ok() ? store_->ListFolders() : cluster.status();
-  if (!backups.ok()) {
-    return backups.status();
-  }
+  ASSIGN_OR_RETURN(const auto backups, cluster.ok() ? store_->ListFolders() : cluster.status());
   source_.set_cluster_id(cluster->cluster_id());
   for (const std::string& name : source_.excluded()) {
     if (std::ranges::count(cluster->keyspaces(), name, &kv::v1::Keyspace::name) == 0) {
       link_->options().notify("not-found", "--exclude: no keyspace is named " + name);
     }
   }
-  auto backup = backups->rbegin();
-  for (int tried = 0; backup != backups->rend() && tried < kResumableBackupsMax;
-       ++backup, ++tried) {
+  auto backup = backups.rbegin();
+  for (int tried = 0; backup != backups.rend() && tried < kResumableBackupsMax; ++backup, ++tried) {
     const absl::StatusOr<bool> is_ours = TryResume(*backup, *cluster, tried == 0);
     if (absl::IsUnavailable(is_ours.status())) {
       return is_ours.status();
@@ -119,12 +116,9 @@ absl::Status BackupWriter::Resume() {
 absl::StatusOr<bool> BackupWriter::TryResume(const std::string& backup,
                                              const kv::v1::GetClusterStateResponse& cluster,
                                              bool is_newest) {
-  const auto listed = ListBackup(*store_, backup);
-  if (!listed.ok()) {
-    return listed.status();
-  }
-  const bool has_progress = listed->files.contains(kProgressName);
-  const std::string last = listed->manifests.empty() ? "" : listed->manifests.back();
+  ASSIGN_OR_RETURN(const auto listed, ListBackup(*store_, backup));
+  const bool has_progress = listed.files.contains(kProgressName);
+  const std::string last = listed.manifests.empty() ? "" : listed.manifests.back();
   auto state = has_progress ? ReadManifest(*store_, backup, kProgressName) : Manifest();
   const bool is_midway = has_progress && state.ok() && state->previous() == last &&
                          link_->WallNow() - TimeOfText(state->time()) < kResumeWithin;
@@ -154,10 +148,10 @@ absl::StatusOr<bool> BackupWriter::TryResume(const std::string& backup,
     if (!is_midway) {
       ContinueAfter(last);
     }
-    first_manifest_ = last.empty() ? "" : listed->manifests.front();
+    first_manifest_ = last.empty() ? "" : listed.manifests.front();
     can_resume_ = true;
     progress_at_ = has_progress ? std::optional(link_->Now()) : std::nullopt;
-    files_ = listed->files.size();
+    files_ = listed.files.size();
     link_->options().notify("resumed", "continuing " + store_->Locate(backup_));
   }
   return true;
@@ -173,9 +167,7 @@ bool BackupWriter::IsFullBackupDue() const {
 
 absl::StatusOr<BackupWriter::Saved> BackupWriter::Save() {
   using enum ClusterReader::Tolerance;
-  if (absl::Status status = reader_ ? absl::OkStatus() : Resume(); !status.ok()) {
-    return status;
-  }
+  RETURN_IF_ERROR(reader_ ? absl::OkStatus() : Resume());
   if (IsFullBackupDue()) {
     OpenNew();
   }
@@ -225,11 +217,7 @@ absl::StatusOr<BackupWriter::Saved> BackupWriter::SaveNext(ClusterReader::Tolera
   Saved saved{.snapshot = {.backup = backup_, .name = state_.previous(), .manifest = {}},
               .changed = has_news};
   if (has_news) {
-    const auto name = WriteManifest();
-    if (!name.ok()) {
-      return name.status();
-    }
-    saved.snapshot.name = *name;
+    ASSIGN_OR_RETURN(saved.snapshot.name, WriteManifest());
   }
   if (std::exchange(progress_at_, std::nullopt)) {
     store_->Delete(backup_, {kProgressName}).IgnoreError();  // it is outdated, so ignored
@@ -244,12 +232,9 @@ absl::StatusOr<BackupWriter::Saved> BackupWriter::SaveNext(ClusterReader::Tolera
 absl::Status BackupWriter::CheckNames() {
   absl::Status found = reader_->CheckAllFound();
   if (!found.ok() && !names_existed_ && options_.follow_for) {
-    const auto backups = SummarizeBackups(*store_);
-    if (!backups.ok()) {
-      return backups.status();
-    }
+    ASSIGN_OR_RETURN(const auto backups, SummarizeBackups(*store_));
     names_existed_ = std::ranges::any_of(
-        *backups, [this](const Summary& each) { return HaveSameSource(each.manifest, source_); });
+        backups, [this](const Summary& each) { return HaveSameSource(each.manifest, source_); });
   }
   if (!names_existed_) {
     return found;
@@ -268,9 +253,7 @@ absl::Status BackupWriter::Add(const SavedKeyspace& keyspace, const kv::v1::Reco
     return absl::OkStatus();
   }
   if (keyspace.keyspace_id() != file_keyspace_) {
-    if (absl::Status status = FlushFile(); !status.ok()) {
-      return status;
-    }
+    RETURN_IF_ERROR(FlushFile());
     file_keyspace_ = keyspace.keyspace_id();
   }
   for (const kv::v1::StoredRecord& record : page.records()) {
@@ -290,23 +273,18 @@ absl::Status BackupWriter::FlushFile() {
   if (file.records() == 0 || keyspace == state_.keyspaces().end()) {
     return absl::OkStatus();
   }
-  const auto bytes = Encrypt(std::move(records), options_.recipients);
-  if (!bytes.ok()) {
-    return bytes.status();
-  }
-  file.set_bytes(bytes->size());
-  file.set_sha256(Sha256Of(*bytes));
+  ASSIGN_OR_RETURN(const auto bytes, Encrypt(std::move(records), options_.recipients));
+  file.set_bytes(bytes.size());
+  file.set_sha256(Sha256Of(bytes));
   file.set_name(RecordsName(keyspace->name(), file.sha256())
                     .append(options_.recipients.empty() ? "" : kEncryptedSuffix));
   ++files_;
   *keyspace->add_files() = file;
-  return store_->Put(PathIn(backup_, file.name()), *bytes);
+  return store_->Put(PathIn(backup_, file.name()), bytes);
 }
 
 absl::Status BackupWriter::SaveProgress() {
-  if (absl::Status status = FlushFile(); !status.ok()) {
-    return status;
-  }
+  RETURN_IF_ERROR(FlushFile());
   if (std::exchange(bytes_since_progress_, 0) == 0 ||
       (progress_at_ && link_->Now() < *progress_at_ + kProgressIntervalMin)) {
     return absl::OkStatus();
@@ -326,20 +304,17 @@ absl::Status BackupWriter::ReadAccess() {
     return absl::OkStatus();
   }
   // Token hashes need an admin's credentials even while authentication is off.
-  const auto shown = link_->Call(kv::v1::GetAccessRequest());
-  if (!shown.ok()) {
-    return shown.status();
-  }
-  if (state_.has_access() && state_.access().epoch() == shown->access().epoch()) {
+  ASSIGN_OR_RETURN(const auto shown, link_->Call(kv::v1::GetAccessRequest()));
+  if (state_.has_access() && state_.access().epoch() == shown.access().epoch()) {
     return absl::OkStatus();
   }
   state_.clear_users_failure();
-  auto whole = shown->access().users().empty() ? shown->access()
-                                               : link_->Call(kv::v1::ExportAccessRequest());
+  auto whole =
+      shown.access().users().empty() ? shown.access() : link_->Call(kv::v1::ExportAccessRequest());
   if (absl::IsUnauthenticated(whole.status()) || absl::IsPermissionDenied(whole.status())) {
     state_.set_users_failure(std::string(whole.status().message()));
     link_->options().notify("users-left-out", "the users are not saved: " + state_.users_failure());
-    whole = shown->access();
+    whole = shown.access();
     whole->clear_users();
     whole->clear_epoch();
   }
@@ -364,11 +339,8 @@ absl::Status BackupWriter::CheckFilesExist() {
     }
   }
   for (const auto& [prefix, names] : names_by_prefix) {
-    const auto files = store_->List(backup_, {.prefix = prefix});
-    if (!files.ok()) {
-      return files.status();
-    }
-    if (!std::ranges::all_of(names, [&](const auto& name) { return files->contains(name); })) {
+    ASSIGN_OR_RETURN(const auto files, store_->List(backup_, {.prefix = prefix}));
+    if (!std::ranges::all_of(names, [&](const auto& name) { return files.contains(name); })) {
       return MustBeginAgain(fmt::format("files of {} were deleted", store_->Locate(backup_)));
     }
   }
@@ -380,15 +352,10 @@ absl::StatusOr<std::string> BackupWriter::WriteManifest() {
   const absl::Time time =
       std::max(TimeOfText(state_.time()), TimeInName(state_.previous()) + absl::Milliseconds(1));
   state_.set_time(TimeText(time));
-  const auto text = ManifestText(state_);
-  if (!text.ok()) {
-    return text.status();
-  }
+  ASSIGN_OR_RETURN(const auto text, ManifestText(state_));
   ++files_;
-  std::string name = ManifestName(time, *text);
-  if (absl::Status status = store_->Put(PathIn(backup_, name), *text); !status.ok()) {
-    return status;
-  }
+  std::string name = ManifestName(time, text);
+  RETURN_IF_ERROR(store_->Put(PathIn(backup_, name), text));
   return name;
 }
 

@@ -5,6 +5,7 @@
 #include <set>
 #include <utility>
 
+#include "common/status_macros.h"
 #include "fmt/format.h"
 #include "tools/kvctl/backup/file_names.h"
 
@@ -63,11 +64,8 @@ void SortNewestFirst(std::vector<Summary>* backups) {
 
 absl::StatusOr<Backup> ListBackup(FileStore& store, const std::string& name,
                                   const NameFilter& filter) {
-  auto files = store.List(name, filter);
-  if (!files.ok()) {
-    return files.status();
-  }
-  Backup backup{.name = name, .files = *std::move(files)};
+  ASSIGN_OR_RETURN(auto files, store.List(name, filter));
+  Backup backup{.name = name, .files = std::move(files)};
   for (const auto& [file, size] : backup.files) {
     backup.bytes += size;
     if (IsManifestName(file)) {
@@ -82,15 +80,12 @@ absl::StatusOr<Backup> ListManifests(FileStore& store, const std::string& name) 
 }
 
 absl::StatusOr<std::vector<Summary>> SummarizeBackups(FileStore& store) {
-  const auto folders = store.ListFolders();
-  if (!folders.ok()) {
-    return folders.status();
-  }
+  ASSIGN_OR_RETURN(const auto folders, store.ListFolders());
   std::vector<Summary> summaries;
-  for (auto folder = folders->begin(); folder != folders->end(); ++folder) {
+  for (auto folder = folders.begin(); folder != folders.end(); ++folder) {
     // A backup that was followed has its last snapshot shortly before the next one begins.
     absl::StatusOr<Backup> listed = Backup();
-    if (const auto next = std::next(folder); next != folders->end()) {
+    if (const auto next = std::next(folder); next != folders.end()) {
       listed = ListBackup(store, *folder,
                           {.prefix = std::string(kManifestPrefix),
                            .after = ManifestName(TimeInName(*next) - absl::Minutes(35), "")});
@@ -140,12 +135,11 @@ absl::Status AddEarlierFiles(FileStore& store, Snapshot* snapshot) {
   std::string name = snapshot->name;
   for (std::string previous = snapshot->manifest.previous();
        !std::ranges::all_of(keyspaces, &SavedKeyspace::full);) {
-    auto earlier = previous.empty() ? Manifest() : ReadManifest(store, snapshot->backup, previous);
-    if (!earlier.ok()) {
-      return earlier.status();
-    }
+    ASSIGN_OR_RETURN(auto earlier, previous.empty()
+                                       ? Manifest()
+                                       : ReadManifest(store, snapshot->backup, previous));
     for (SavedKeyspace& keyspace : keyspaces) {
-      const SavedKeyspace* const before = FindSaved(*earlier, keyspace.name());
+      const SavedKeyspace* const before = FindSaved(earlier, keyspace.name());
       if (keyspace.full()) {
         continue;
       }
@@ -162,7 +156,7 @@ absl::Status AddEarlierFiles(FileStore& store, Snapshot* snapshot) {
                   files.pointer_end());
       keyspace.set_full(before->full());
     }
-    name = std::exchange(previous, earlier->previous());
+    name = std::exchange(previous, earlier.previous());
   }
   const auto backup = ListBackup(store, snapshot->backup, {.prefix = std::string(kRecordsPrefix)});
   absl::Status status = backup.status();

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "absl/time/clock.h"
+#include "common/status_macros.h"
 #include "fmt/format.h"
 #include "tools/kvctl/backup/backup_run.h"
 #include "tools/kvctl/backup/file_names.h"
@@ -126,12 +127,9 @@ int ListCommand(Context& context, const CatalogFlags& flags, BackupRun& run, Fil
 
 // Keeps the backup with the newest snapshot, and the unfinished ones that began after it.
 absl::Status KeepNewest(FileStore& store, std::set<std::string>* backups) {
-  const auto all = SummarizeBackups(store);
-  if (!all.ok()) {
-    return all.status();
-  }
+  ASSIGN_OR_RETURN(const auto all, SummarizeBackups(store));
   backups->clear();
-  for (const Summary& backup : *all) {
+  for (const Summary& backup : all) {
     backups->insert(backup.backup);
     if (!backup.name.empty() && backup.time() <= absl::Now() + kClockTolerance) {
       break;

@@ -4,6 +4,7 @@
 #include <deque>
 #include <utility>
 
+#include "common/status_macros.h"
 #include "fmt/format.h"
 #include "proto/error_detail.h"
 #include "tools/kvctl/backup/file_names.h"
@@ -62,23 +63,20 @@ absl::Status ClusterReader::Begin(Tolerance tolerance) {
 }
 
 absl::Status ClusterReader::Reconcile(Additions additions) {
-  const auto now = Register();
-  if (!now.ok()) {
-    return now.status();
-  }
-  if (!state_->cluster_id().empty() && state_->cluster_id() != now->cluster_id()) {
+  ASSIGN_OR_RETURN(const auto now, Register());
+  if (!state_->cluster_id().empty() && state_->cluster_id() != now.cluster_id()) {
     return MakeError(kv::v1::REASON_WRONG_CLUSTER, kv::v1::OUTCOME_NOT_DONE,
                      "another cluster answers at these endpoints now");
   }
-  state_->set_cluster_id(now->cluster_id());
-  state_->set_era(now->era());
-  epoch_ = now->epoch();
+  state_->set_cluster_id(now.cluster_id());
+  state_->set_era(now.era());
+  epoch_ = now.epoch();
   absl::Status status = Remove([&](const SavedKeyspace& saved) {
-    return std::ranges::count(now->keyspaces(), saved.keyspace_id(),
+    return std::ranges::count(now.keyspaces(), saved.keyspace_id(),
                               &kv::v1::Keyspace::keyspace_id) == 0;
   });
   auto& keyspaces = *state_->mutable_keyspaces();
-  for (const kv::v1::Keyspace& keyspace : now->keyspaces()) {
+  for (const kv::v1::Keyspace& keyspace : now.keyspaces()) {
     const auto known =
         std::ranges::find(keyspaces, keyspace.keyspace_id(), &SavedKeyspace::keyspace_id);
     if (known != keyspaces.end() && known->generation() != keyspace.generation()) {
@@ -198,10 +196,7 @@ absl::StatusOr<kv::v1::TakeSnapshotResponse> ClusterReader::TakeSnapshot() {
   for (bool is_retry = false;; is_retry = true) {
     for (SavedKeyspace* const keyspace : KeyspacesToPause(state_)) {
       if (suspects_.contains(keyspace->keyspace_id())) {
-        if (absl::Status status = Tolerate(keyspace, SnapshotOf({keyspace}).status());
-            !status.ok()) {
-          return status;
-        }
+        RETURN_IF_ERROR(Tolerate(keyspace, SnapshotOf({keyspace}).status()));
       }
     }
     const std::vector<SavedKeyspace*> keyspaces = KeyspacesToPause(state_);
@@ -257,9 +252,7 @@ absl::Status ClusterReader::ReadUpTo(const kv::v1::TakeSnapshotResponse& snapsho
 
 absl::Status ClusterReader::ReadUpTo(SavedKeyspace* keyspace,
                                      const kv::v1::KeyspaceSnapshot& snapshot) {
-  if (absl::Status status = Read(keyspace, {.snapshot = &snapshot}); !status.ok()) {
-    return status;
-  }
+  RETURN_IF_ERROR(Read(keyspace, {.snapshot = &snapshot}));
   for (int i = 0; i < keyspace->partitions_size(); ++i) {
     const PartitionCursor& reached = snapshot.partitions(i);
     keyspace->mutable_partitions(i)->set_time_us(reached.time_us());

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "common/check.h"
+#include "common/status_macros.h"
 #include "fmt/format.h"
 #include "google/protobuf/util/json_util.h"
 #include "proto/json_lines.h"
@@ -131,15 +132,12 @@ absl::StatusOr<kv::v1::Access> SavedAccess(const Manifest& manifest, const std::
 absl::StatusOr<Manifest> ReadManifest(FileStore& store, const std::string& backup,
                                       const std::string& name) {
   const std::string path = PathIn(backup, name);
-  const auto text = GetNamed(store, path);
-  if (!text.ok()) {
-    return text.status();
-  }
-  if (name != kProgressName && name != ManifestName(TimeInName(name), *text)) {
+  ASSIGN_OR_RETURN(const auto text, GetNamed(store, path));
+  if (name != kProgressName && name != ManifestName(TimeInName(name), text)) {
     return DamagedFile(store, path,
                        "its SHA-256 is not the one in its name, so it was cut or altered");
   }
-  auto manifest = ParseManifest(*text);
+  auto manifest = ParseManifest(text);
   if (!manifest.ok()) {
     return DamagedFile(store, path, std::string(manifest.status().message()));
   }

@@ -7,6 +7,7 @@
 
 #include "common/check.h"
 #include "common/encoding.h"
+#include "common/status_macros.h"
 #include "fmt/format.h"
 #include "proto/json_lines.h"
 #include "tools/kvctl/import/byte_filter.h"
@@ -131,11 +132,7 @@ absl::StatusOr<StoredRecord> ParseRecordLine(std::string_view line) {
   StoredRecord record;
   record.set_deleted(json["kind"] == "delete");
   auto key = TakeBytes(json, "key");
-  const absl::Status status =
-      key.ok() && !record.deleted() ? TakeValues(json, &record) : key.status();
-  if (!status.ok()) {
-    return status;
-  }
+  RETURN_IF_ERROR(key.ok() && !record.deleted() ? TakeValues(json, &record) : key.status());
   record.set_key(*std::move(key));
   return record;
 }
@@ -202,9 +199,7 @@ absl::Status ReadRecordFile(std::string_view file, TakeRecord take) {
         return absl::DataLossError(
             fmt::format("line {}: {}", number, std::string(record.status().message())));
       }
-      if (absl::Status taken = take(*std::move(record)); !taken.ok()) {
-        return taken;
-      }
+      RETURN_IF_ERROR(take(*std::move(record)));
     }
     lines.erase(0, begin);
   }

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "common/routing_key.h"
+#include "common/status_macros.h"
 #include "fmt/format.h"
 
 namespace quorate::kvctl {
@@ -83,9 +84,7 @@ absl::Status RecordLoader::Send(size_t index, uint64_t through) {
   Partition& partition = partitions_[index];
   while (partition.sending || loads_.running() >= kLoadsAtOnce ||
          (loads_.running() > 0 && sending_bytes_ + partition.bytes > kSendingBytesMax)) {
-    if (absl::Status status = loads_.FinishOne(); !status.ok()) {
-      return status;
-    }
+    RETURN_IF_ERROR(loads_.FinishOne());
   }
   kv::v1::LoadRecordsRequest request = std::exchange(partition.next, {});
   const size_t bytes = std::exchange(partition.bytes, 0);
@@ -115,9 +114,7 @@ absl::Status RecordLoader::SendAll(uint64_t through) {
   unflushed_bytes_ = 0;
   for (size_t i = 0; i < partitions_.size(); ++i) {
     if (through == 0 || partitions_[i].loaded < through) {
-      if (absl::Status status = Send(i, through); !status.ok()) {
-        return status;
-      }
+      RETURN_IF_ERROR(Send(i, through));
     }
   }
   return loads_.FinishUntil(0);

@@ -6,6 +6,7 @@
 #include <set>
 #include <utility>
 
+#include "common/status_macros.h"
 #include "fmt/format.h"
 #include "tools/kvctl/admin/node_statuses.h"
 #include "tools/kvctl/backup/cluster_reader.h"
@@ -343,11 +344,7 @@ absl::StatusOr<Choice> Restore(ClusterLink* link, FileStore* store, const Restor
     }
   }
   AnnounceChoice(*link, *choice, cluster->cluster_id());
-  if (absl::Status status =
-          options.dry_run ? absl::OkStatus() : LoadAndShow(link, store, *cluster, parts);
-      !status.ok()) {
-    return status;
-  }
+  RETURN_IF_ERROR(options.dry_run ? absl::OkStatus() : LoadAndShow(link, store, *cluster, parts));
   for (const RestorePart& part : parts) {
     part.saved->set_name(part.request.name());
     *part.saved->mutable_policy() = part.request.policy();

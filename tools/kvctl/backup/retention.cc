@@ -4,6 +4,7 @@
 #include <map>
 #include <utility>
 
+#include "common/status_macros.h"
 #include "fmt/format.h"
 #include "tools/kvctl/backup/file_names.h"
 
@@ -176,10 +177,8 @@ absl::StatusOr<PrunePlan> PlanPruning(FileStore& store, const Retention& retenti
       std::ranges::all_of(*backups, absl::IsPermissionDenied, &Summary::status)) {
     return backups->front().status;
   }
-  const auto cluster = retention.cluster.empty() ? "" : FindCluster(*backups, retention.cluster);
-  if (!cluster.ok()) {
-    return cluster.status();
-  }
+  ASSIGN_OR_RETURN(const auto cluster,
+                   retention.cluster.empty() ? "" : FindCluster(*backups, retention.cluster));
   PrunePlan plan;
   SpareDoubtful(store, now, &*backups, &plan);
   Pruner pruner(&store, retention.keep,
@@ -187,8 +186,8 @@ absl::StatusOr<PrunePlan> PlanPruning(FileStore& store, const Retention& retenti
                                    : absl::InfiniteFuture());
   const auto is_meant = [&](const Manifest* manifest) {
     return manifest == nullptr
-               ? cluster->empty()
-               : manifest->cluster_id().starts_with(*cluster) &&
+               ? cluster.empty()
+               : manifest->cluster_id().starts_with(cluster) &&
                      (retention.like == nullptr || HaveSameSource(*manifest, *retention.like));
   };
   for (const Summary& backup : *backups) {
@@ -216,11 +215,7 @@ absl::Status DeleteBackup(FileStore& store, Backup backup) {
     absl::Status status =
         store.Delete(backup.name, {backup.manifests.rbegin(), backup.manifests.rend()});
     status = status.ok() ? store.Delete(backup.name, others) : status;
-    auto left = status.ok() ? ListBackup(store, backup.name) : status;
-    if (!left.ok()) {
-      return left.status();
-    }
-    backup = *std::move(left);
+    ASSIGN_OR_RETURN(backup, status.ok() ? ListBackup(store, backup.name) : status);
   }
   return absl::OkStatus();
 }

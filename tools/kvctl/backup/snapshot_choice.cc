@@ -7,6 +7,7 @@
 #include <set>
 #include <utility>
 
+#include "common/status_macros.h"
 #include "fmt/format.h"
 #include "tools/kvctl/backup/file_names.h"
 
@@ -358,20 +359,18 @@ class Chooser {
 absl::StatusOr<Choice> ChooseSnapshots(FileStore& store, const Wanted& wanted,
                                        const std::string& target_cluster,
                                        absl::FunctionRef<absl::Time()> clock) {
-  auto all = wanted.backup.empty() ? SummarizeBackups(store)
-                                   : std::vector{SummaryAt(store, wanted.backup, wanted.at)};
-  if (!all.ok()) {
-    return all.status();
-  }
+  ASSIGN_OR_RETURN(auto all, wanted.backup.empty()
+                                 ? SummarizeBackups(store)
+                                 : std::vector{SummaryAt(store, wanted.backup, wanted.at)});
   const absl::Time now = clock();  // a `follow` may have gone on during the listing
   if (wanted.at != absl::InfiniteFuture() && wanted.at > now + kClockTolerance &&
-      (!wanted.at_names_snapshot || all->empty() || all->front().time() < wanted.at)) {
+      (!wanted.at_names_snapshot || all.empty() || all.front().time() < wanted.at)) {
     return absl::InvalidArgumentError(
         fmt::format("--at: {} is in the future, since the cluster's time is {}. Check the time "
                     "zone, or leave --at out for the newest snapshot",
                     TimeText(wanted.at), TimeText(now)));
   }
-  return Chooser(&store, &wanted).Choose(*std::move(all), target_cluster, now);
+  return Chooser(&store, &wanted).Choose(std::move(all), target_cluster, now);
 }
 
 }  // namespace quorate::kvctl

@@ -19,6 +19,8 @@
 #define TOML_EXCEPTIONS 0
 #include <toml++/toml.h>
 
+#include "common/status_macros.h"
+
 namespace quorate::kvctl {
 namespace {
 
@@ -83,11 +85,8 @@ absl::Status ReadContexts(const toml::node& node, const std::string& source, Con
     if (!IsContextName(name.str())) {
       return Malformed(source, value, key, "a context's name is 1 to 64 of a-z A-Z 0-9 - _ .");
     }
-    auto settings = SettingsFrom(*table, key, source);
-    if (!settings.ok()) {
-      return settings.status();
-    }
-    config->contexts[std::string(name.str())] = *std::move(settings);
+    ASSIGN_OR_RETURN(auto settings, SettingsFrom(*table, key, source));
+    config->contexts[std::string(name.str())] = std::move(settings);
   }
   return absl::OkStatus();
 }
@@ -138,9 +137,7 @@ absl::StatusOr<Config> ParseConfig(std::string_view text, const std::string& sou
     } else if (key == "current") {
       return Malformed(source, node, key, "write the name of a context in quotes");
     } else if (key == "context") {
-      if (absl::Status status = ReadContexts(node, source, &config); !status.ok()) {
-        return status;
-      }
+      RETURN_IF_ERROR(ReadContexts(node, source, &config));
     } else {
       return Malformed(source, node, key, "unknown; there are 'current' and [context.NAME]");
     }

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cctype>
 
+#include "common/status_macros.h"
 #include "fmt/format.h"
 #include "tools/kvctl/cli/config_file.h"
 
@@ -98,14 +99,12 @@ absl::StatusOr<GlobalOptions> ResolveSettings(const std::map<std::string, std::s
                                               const Environment& environment, bool use_context) {
   GlobalOptions options;
   options.config_file = ConfigPath(flags, environment);
-  auto context = use_context ? FindContext(flags, environment, &options) : Settings();
-  if (!context.ok()) {
-    return context.status();
-  }
+  ASSIGN_OR_RETURN(auto context,
+                   use_context ? FindContext(flags, environment, &options) : Settings());
   for (const SettingInfo& setting : SettingTable()) {
     Said said = FromFlagOrEnvironment(setting.name, flags, environment);
-    if (const auto value = context->find(setting.name);
-        said.from.empty() && value != context->end()) {
+    if (const auto value = context.find(setting.name);
+        said.from.empty() && value != context.end()) {
       said = {value->second, "context", "context " + options.context};
     }
     if (said.from.empty()) {

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "client/src/convert.h"
+#include "common/status_macros.h"
 #include "fmt/format.h"
 #include "proto/json_lines.h"
 #include "quorate/transaction.h"
@@ -52,24 +53,21 @@ const char* OpName(OperationKind kind) {
 
 absl::StatusOr<client::BatchOperation> ParseBatchLine(std::string_view line,
                                                       std::string* keyspace) {
-  const auto wire = ParseOperationLine(line);
-  if (!wire.ok()) {
-    return wire.status();
-  }
-  if (!wire->keyspace().empty()) {
+  ASSIGN_OR_RETURN(const auto wire, ParseOperationLine(line));
+  if (!wire.keyspace().empty()) {
     if (keyspace == nullptr) {
       return Invalid(R"(field "keyspace" is for `kvctl transact`)");
     }
-    *keyspace = wire->keyspace();
+    *keyspace = wire.keyspace();
   } else if (keyspace != nullptr && keyspace->empty()) {
     return Invalid(R"("keyspace" is missing)");
   }
-  return wire->has_put()         ? OperationOf(OperationKind::kPut, wire->put())
-         : wire->has_delete_()   ? OperationOf(OperationKind::kDelete, wire->delete_())
-         : wire->has_increment() ? OperationOf(OperationKind::kIncrement, wire->increment())
-         : wire->has_touch()     ? OperationOf(OperationKind::kTouch, wire->touch())
-         : wire->has_check()     ? OperationOf(OperationKind::kCheck, wire->check())
-                                 : OperationOf(OperationKind::kGet, wire->get());
+  return wire.has_put()         ? OperationOf(OperationKind::kPut, wire.put())
+         : wire.has_delete_()   ? OperationOf(OperationKind::kDelete, wire.delete_())
+         : wire.has_increment() ? OperationOf(OperationKind::kIncrement, wire.increment())
+         : wire.has_touch()     ? OperationOf(OperationKind::kTouch, wire.touch())
+         : wire.has_check()     ? OperationOf(OperationKind::kCheck, wire.check())
+                                : OperationOf(OperationKind::kGet, wire.get());
 }
 
 absl::StatusOr<client::BatchOperations> ReadBatch(std::istream& in,

@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "common/status_macros.h"
 #include "fmt/format.h"
 #include "tools/kvctl/admin/policy_text.h"
 #include "tools/kvctl/cli/byte_argument.h"
@@ -57,29 +58,16 @@ absl::StatusOr<client::WriteOptions> WriteOptionsFrom(const Context& context,
                                                       const DataFlags& flags) {
   client::WriteOptions options;
   options.timeout = context.options().timeout;
-  if (absl::Status status = SetCondition(flags, context.options().encoding, &options.condition);
-      !status.ok()) {
-    return status;
-  }
-  const auto ttl = TtlOfFlag(flags.ttl);
-  if (!ttl.ok()) {
-    return ttl.status();
-  }
-  options.ttl = *ttl;
-  if (absl::Status status = ParseRequestId(flags.request_id, &options.request_id); !status.ok()) {
-    return status;
-  }
+  RETURN_IF_ERROR(SetCondition(flags, context.options().encoding, &options.condition));
+  ASSIGN_OR_RETURN(options.ttl, TtlOfFlag(flags.ttl));
+  RETURN_IF_ERROR(ParseRequestId(flags.request_id, &options.request_id));
   options.quorum = QuorumSizeOf(flags.quorum).value_or(client::QuorumSize::kDefault);
   auto context_bytes = FromBase64(flags.context);
   if (!context_bytes.ok()) {
     return absl::InvalidArgumentError("--replaces: not a context as kvctl get prints it");
   }
   options.context = *std::move(context_bytes);
-  auto session = LoadSession(flags.session_file);
-  if (!session.ok()) {
-    return session.status();
-  }
-  options.session = *std::move(session);
+  ASSIGN_OR_RETURN(options.session, LoadSession(flags.session_file));
   return options;
 }
 
@@ -88,14 +76,8 @@ absl::StatusOr<client::ReadOptions> ReadOptionsFrom(const Context& context,
   client::ReadOptions options;
   options.timeout = context.options().timeout;
   options.quorum = QuorumSizeOf(flags.quorum).value_or(client::QuorumSize::kDefault);
-  if (absl::Status status = SetRead(flags, &options); !status.ok()) {
-    return status;
-  }
-  auto session = LoadSession(flags.session_file);
-  if (!session.ok()) {
-    return session.status();
-  }
-  options.session = *std::move(session);
+  RETURN_IF_ERROR(SetRead(flags, &options));
+  ASSIGN_OR_RETURN(options.session, LoadSession(flags.session_file));
   return options;
 }
 

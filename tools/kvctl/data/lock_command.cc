@@ -11,6 +11,7 @@
 #include <utility>
 #include <vector>
 
+#include "common/status_macros.h"
 #include "fmt/format.h"
 #include "quorate/lock.h"
 #include "tools/kvctl/cli/byte_argument.h"
@@ -73,15 +74,9 @@ absl::StatusOr<LockRequest> ParseLockFlags(const LockFlags& flags, Encoding enco
           "--wait: a time such as 30s or 5m, at most 24h; --no-wait tries once");
     }
   }
-  if (absl::Status read = ReadNamedBytes("NAME", flags.name, encoding, &order.name); !read.ok()) {
-    return read;
-  }
-  const absl::Status read = flags.value
-                                ? ReadNamedBytes("--value", *flags.value, encoding, &order.value)
-                                : absl::OkStatus();
-  if (!read.ok()) {
-    return read;
-  }
+  RETURN_IF_ERROR(ReadNamedBytes("NAME", flags.name, encoding, &order.name));
+  RETURN_IF_ERROR(flags.value ? ReadNamedBytes("--value", *flags.value, encoding, &order.value)
+                              : absl::OkStatus());
   return order;
 }
 

@@ -13,6 +13,7 @@
 #include <utility>
 #include <vector>
 
+#include "common/status_macros.h"
 #include "fmt/format.h"
 #include "quorate/watch.h"
 #include "tools/kvctl/cli/byte_argument.h"
@@ -63,9 +64,7 @@ absl::StatusOr<WatchedKeys> WatchedKeysOf(const WatchFlags& flags, Encoding enco
            {"--begin", flags.begin, &keys.range.begin},
            {"--end", flags.end, &keys.range.end},
            {"--routing-key", flags.routing_key, &keys.range.routing_key}}) {
-    if (absl::Status read = ReadNamedBytes(name, typed, encoding, bytes); !read.ok()) {
-      return read;
-    }
+    RETURN_IF_ERROR(ReadNamedBytes(name, typed, encoding, bytes));
   }
   // A variable of a script that was not set must not mean all keys.
   if (flags.key && keys.range.key.empty()) {

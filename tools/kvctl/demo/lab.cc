@@ -5,6 +5,7 @@
 #include <csignal>
 #include <utility>
 
+#include "common/status_macros.h"
 #include "fmt/format.h"
 #include "tools/kvctl/admin/meta_call.h"
 #include "tools/kvctl/console/console_calls.h"
@@ -90,11 +91,7 @@ absl::Status Lab::Open(GlobalOptions options, uint16_t port) {
     json["lab"] = Answer(Json::object());
     return json;
   };
-  auto server = ConsoleServer::Start(port, std::move(calls));
-  if (!server.ok()) {
-    return server.status();
-  }
-  server_ = *std::move(server);
+  ASSIGN_OR_RETURN(server_, ConsoleServer::Start(port, std::move(calls)));
   return absl::OkStatus();
 }
 

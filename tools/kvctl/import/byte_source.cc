@@ -9,6 +9,7 @@
 #include <span>
 #include <system_error>
 
+#include "common/status_macros.h"
 #include "fmt/format.h"
 #include "tools/kvctl/import/byte_filter.h"
 
@@ -33,9 +34,7 @@ class FilteredSource final : public ByteSource {
   // Before all else: at least kMarkBytesMax bytes, unless it is shorter.
   absl::StatusOr<std::string_view> Beginning() {
     while (waiting_.size() < kMarkBytesMax && !ended_) {
-      if (absl::Status status = Fetch(); !status.ok()) {
-        return status;
-      }
+      RETURN_IF_ERROR(Fetch());
     }
     return std::string_view(waiting_);
   }
@@ -54,12 +53,9 @@ class FilteredSource final : public ByteSource {
     while (true) {
       std::string_view in = waiting_;
       std::span<char> out = piece_;
-      const auto whole = filter_->Step(&in, &out);
-      if (!whole.ok()) {
-        return whole.status();
-      }
+      ASSIGN_OR_RETURN(const auto whole, filter_->Step(&in, &out));
       const bool has_moved = in.size() < waiting_.size() || out.size() < piece_.size();
-      is_whole_ = has_moved ? *whole : is_whole_;
+      is_whole_ = has_moved ? whole : is_whole_;
       waiting_.erase(0, waiting_.size() - in.size());
       if (out.size() < piece_.size()) {
         bytes->append(piece_, 0, piece_.size() - out.size());
@@ -71,9 +67,7 @@ class FilteredSource final : public ByteSource {
                    : absl::InvalidArgumentError(
                          "the file is cut off: it ends amid compressed data or a character");
       }
-      if (absl::Status status = has_moved ? absl::OkStatus() : Fetch(); !status.ok()) {
-        return status;
-      }
+      RETURN_IF_ERROR(has_moved ? absl::OkStatus() : Fetch());
     }
   }
 
@@ -115,11 +109,7 @@ absl::Status RefuseOtherFiles(std::string_view beginning) {
 // Consumes the byte order mark. An empty result means UTF-8.
 absl::StatusOr<std::string> EncodingOf(FilteredSource* source, const std::string& named) {
   const auto beginning = source->Beginning();
-  if (const absl::Status status =
-          beginning.ok() ? RefuseOtherFiles(*beginning) : beginning.status();
-      !status.ok()) {
-    return status;
-  }
+  RETURN_IF_ERROR(beginning.ok() ? RefuseOtherFiles(*beginning) : beginning.status());
   if (named == kBinaryEncoding) {
     return "";
   }
@@ -185,22 +175,16 @@ absl::StatusOr<bool> FileSource::ReadMore(std::string* bytes) {
 absl::StatusOr<std::unique_ptr<ByteSource>> DecodedText(ByteSource* file,
                                                         const std::string& encoding) {
   auto unpacked = std::make_unique<FilteredSource>(file, nullptr);
-  const auto beginning = unpacked->Beginning();
-  if (!beginning.ok()) {
-    return beginning.status();
-  }
-  unpacked->SetFilter(UnpackerFor(*beginning));
+  ASSIGN_OR_RETURN(const auto beginning, unpacked->Beginning());
+  unpacked->SetFilter(UnpackerFor(beginning));
   ByteSource* const from = unpacked.get();
   auto text = std::make_unique<FilteredSource>(from, std::move(unpacked));
-  const auto found = EncodingOf(text.get(), encoding);
-  if (!found.ok()) {
-    return found.status();
-  }
-  if (!found->empty()) {
-    auto decoder = DecoderFor(*found);
+  ASSIGN_OR_RETURN(const auto found, EncodingOf(text.get(), encoding));
+  if (!found.empty()) {
+    auto decoder = DecoderFor(found);
     if (decoder == nullptr) {
       return absl::InvalidArgumentError(
-          fmt::format("--encoding: there is no '{}'; iconv -l lists them", *found));
+          fmt::format("--encoding: there is no '{}'; iconv -l lists them", found));
     }
     text->SetFilter(std::move(decoder));
   }

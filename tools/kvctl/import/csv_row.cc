@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <string_view>
 
+#include "common/status_macros.h"
 #include "fmt/format.h"
 #include "tools/kvctl/output/encoding.h"
 
@@ -125,9 +126,7 @@ absl::StatusOr<CsvRow> PeekCsvRow(TextStream* text, size_t begin, CsvDialect dia
       ++at;
     }
     std::string& cell = row.cells.emplace_back();
-    if (absl::Status status = ReadCell(text, dialect, &at, &cell); !status.ok()) {
-      return status;
-    }
+    RETURN_IF_ERROR(ReadCell(text, dialect, &at, &cell));
     // Most programs that write tabs know no quotes, and rows would be swallowed.
     if (dialect.delimiter == '\t' && !dialect.is_csv && cell.find('\t') != std::string::npos &&
         cell.find_first_of("\r\n") != std::string::npos) {

@@ -8,6 +8,7 @@
 #include <string>
 #include <utility>
 
+#include "common/status_macros.h"
 #include "fmt/format.h"
 #include "tools/kvctl/admin/replica_statuses.h"
 #include "tools/kvctl/cli/byte_argument.h"
@@ -116,10 +117,7 @@ absl::StatusOr<InputFormat> FormOf(const ImportFlags& flags, const GlobalOptions
       .skips_headers = flags.skips_headers,
       .cell_encoding = options.is_encoding_typed() ? options.encoding : Encoding::kText,
       .is_named_env = IsNamedAsEnvFile(flags.file) && !has_columns};
-  if (absl::Status read = ReadNamedBytes("--prefix", flags.prefix, options.encoding, &form.prefix);
-      !read.ok()) {
-    return read;
-  }
+  RETURN_IF_ERROR(ReadNamedBytes("--prefix", flags.prefix, options.encoding, &form.prefix));
   return form;
 }
 
@@ -127,11 +125,8 @@ absl::StatusOr<InputFormat> FormOf(const ImportFlags& flags, const GlobalOptions
 // size of the largest value.
 absl::StatusOr<size_t> CheckFile(const Context& context, const std::string& path,
                                  const InputFormat& form, size_t value_bytes_max) {
-  const auto file = FileSource::Open(path);
-  if (!file.ok()) {
-    return file.status();
-  }
-  ImportInput input(file->get(), form, value_bytes_max);
+  ASSIGN_OR_RETURN(const auto file, FileSource::Open(path));
+  ImportInput input(file.get(), form, value_bytes_max);
   const auto began = SteadyClock::now();
   Progress progress("checked");
   for (uint64_t records = 1;; ++records) {
@@ -145,8 +140,8 @@ absl::StatusOr<size_t> CheckFile(const Context& context, const std::string& path
     }
     if (records % kRecordsBetweenMarks == 0) {
       progress.Update({.records = records,
-                       .bytes = (*file)->bytes_read(),
-                       .bytes_total = (*file)->size(),
+                       .bytes = file->bytes_read(),
+                       .bytes_total = file->size(),
                        .seconds = SecondsSince(began)});
     }
   }
@@ -312,14 +307,11 @@ absl::Status ImportRun::SkipTo(const Checkpoint& mark) {
   }
   Checkpoint read{.if_absent = mark.if_absent};
   while (read.records < mark.records) {
-    const auto record = input_.Next();
-    if (!record.ok()) {
-      return record.status();
-    }
-    if (!record->has_value()) {
+    ASSIGN_OR_RETURN(const auto record, input_.Next());
+    if (!record.has_value()) {
       break;
     }
-    read.Add(**record);
+    read.Add(*record);
   }
   if (read != mark) {
     return absl::InvalidArgumentError(

@@ -6,6 +6,7 @@
 #include <cctype>
 #include <utility>
 
+#include "common/status_macros.h"
 #include "fmt/format.h"
 #include "quorate/options.h"
 #include "tools/kvctl/output/encoding.h"
@@ -19,11 +20,7 @@ uint64_t DuplicateKeys::Note(const std::string& key, uint64_t line) {
 }
 
 absl::Status ImportInput::Open() {
-  auto decoded = DecodedText(file_, form_.encoding);
-  if (!decoded.ok()) {
-    return decoded.status();
-  }
-  decoded_ = *std::move(decoded);
+  ASSIGN_OR_RETURN(decoded_, DecodedText(file_, form_.encoding));
   TextStream* const text = &text_.emplace(decoded_.get());
   std::string format = form_.format;
   bool is_json = format == "json" || format == "map" || format == "etcd" || format == "consul";
@@ -44,9 +41,7 @@ absl::Status ImportInput::Open() {
 }
 
 absl::StatusOr<std::optional<Record>> ImportInput::Next() {
-  if (absl::Status status = reader_ == nullptr ? Open() : absl::OkStatus(); !status.ok()) {
-    return status;
-  }
+  RETURN_IF_ERROR(reader_ == nullptr ? Open() : absl::OkStatus());
   auto record = reader_->Next();
   // Check this first: a row that a read error cut short looks complete.
   absl::Status status = text_->status();

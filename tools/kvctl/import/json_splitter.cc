@@ -10,6 +10,7 @@
 #include <optional>
 #include <utility>
 
+#include "common/status_macros.h"
 #include "fmt/format.h"
 #include "tools/kvctl/output/encoding.h"
 #include "tools/kvctl/output/json.h"
@@ -163,15 +164,12 @@ absl::StatusOr<std::string> TakeJsonName(TextStream* text) {
   if (text->SkipSpace() != '"') {
     return NotJson(text, "a name in double quotes");
   }
-  auto name = TakeJsonValue(text);
-  if (!name.ok()) {
-    return name.status();
-  }
+  ASSIGN_OR_RETURN(auto name, TakeJsonValue(text));
   if (text->SkipSpace() != ':') {
     return NotJson(text, "a colon");
   }
   text->TakeWithinLine(1);
-  return std::move(name->text);
+  return std::move(name.text);
 }
 
 absl::StatusOr<bool> TakeJsonComma(TextStream* text, char close, bool is_first) {

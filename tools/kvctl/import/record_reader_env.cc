@@ -4,6 +4,7 @@
 #include <string_view>
 #include <utility>
 
+#include "common/status_macros.h"
 #include "common/text_parsing.h"
 #include "tools/kvctl/import/record_reader.h"
 #include "tools/kvctl/output/encoding.h"
@@ -32,14 +33,11 @@ class EnvReader final : public RecordReader {
       return absl::InvalidArgumentError("it is neither NAME=VALUE nor a comment");
     }
     text_->Take(1);
-    auto value = form_.no_quotes ? TakeUpTo("\r\n") : TakeValue();
-    if (!value.ok()) {
-      return value.status();
-    }
-    if (form_.encoding != kBinaryEncoding && !(IsUtf8(name) && IsUtf8(*value))) {
+    ASSIGN_OR_RETURN(auto value, form_.no_quotes ? TakeUpTo("\r\n") : TakeValue());
+    if (form_.encoding != kBinaryEncoding && !(IsUtf8(name) && IsUtf8(value))) {
       return NotUtf8Error();
     }
-    return Record{.key = std::string(name), .value = *std::move(value)};
+    return Record{.key = std::string(name), .value = std::move(value)};
   }
 
  private:

@@ -1,6 +1,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "common/status_macros.h"
 #include "fmt/format.h"
 #include "tools/kvctl/import/json_splitter.h"
 #include "tools/kvctl/import/record_reader.h"
@@ -68,13 +69,9 @@ absl::Status TakeBytesOfMembers(JsonMembers& members, const std::string& name, s
         text == nullptr ? fmt::format(R"(neither "{}" nor "{}" is given)", name, name_b64)
                         : fmt::format(R"(both "{}" and "{}" are given)", name, name_b64));
   }
-  auto taken = text == nullptr ? Base64OfPiece(*base64, name_b64)
-               : name == "key" ? KeyOfPiece(text, name)
-                               : ValueOfPiece(text, name);
-  if (!taken.ok()) {
-    return taken.status();
-  }
-  *bytes = *std::move(taken);
+  ASSIGN_OR_RETURN(*bytes, text == nullptr ? Base64OfPiece(*base64, name_b64)
+                           : name == "key" ? KeyOfPiece(text, name)
+                                           : ValueOfPiece(text, name));
   return absl::OkStatus();
 }
 
@@ -102,12 +99,10 @@ absl::Status TakeRareMembers(const JsonMembers& members, Record* record) {
     return absl::InvalidArgumentError("\"siblings\" is not an array");
   }
   for (Json& each : json["siblings"]) {
-    auto value = each.is_object() ? TakeBytes(each, "value")
-                                  : absl::InvalidArgumentError("a sibling is not an object");
-    if (!value.ok()) {
-      return value.status();
-    }
-    record->siblings.push_back(*std::move(value));
+    ASSIGN_OR_RETURN(auto value, each.is_object()
+                                     ? TakeBytes(each, "value")
+                                     : absl::InvalidArgumentError("a sibling is not an object"));
+    record->siblings.push_back(std::move(value));
   }
   return absl::OkStatus();
 }
@@ -133,9 +128,7 @@ class JsonReader final : public RecordReader {
         return std::nullopt;
       }
       std::optional<Record> record;
-      if (absl::Status status = TakeElement(&record); !status.ok()) {
-        return status;
-      }
+      RETURN_IF_ERROR(TakeElement(&record));
       if (record) {
         return record;
       }
@@ -174,12 +167,9 @@ class JsonReader final : public RecordReader {
   // Leaves *record unset where the element is none.
   absl::Status TakeElement(std::optional<Record>* record) {
     if (within_ == Within::kMap || within_ == Within::kEtcdAnswer) {
-      auto name = TakeJsonName(text_);
-      if (!name.ok()) {
-        return name.status();
-      }
-      return within_ == Within::kMap ? TakeEntryOfMap(*std::move(name), record)
-                                     : TakePartOfEtcd(*name);
+      ASSIGN_OR_RETURN(auto name, TakeJsonName(text_));
+      return within_ == Within::kMap ? TakeEntryOfMap(std::move(name), record)
+                                     : TakePartOfEtcd(name);
     }
     const int next = text_->Peek();
     const bool is_outermost = within_ == Within::kNothing;
@@ -241,35 +231,27 @@ class JsonReader final : public RecordReader {
       if (!goes_on.ok() || !*goes_on) {
         return goes_on.status();
       }
-      auto name = TakeJsonName(text);
-      if (!name.ok()) {
-        return name.status();
-      }
-      if (of_record && !IsMemberOfRecord(*name)) {
+      ASSIGN_OR_RETURN(auto name, TakeJsonName(text));
+      if (of_record && !IsMemberOfRecord(name)) {
         return absl::InvalidArgumentError(fmt::format(
             "unknown field \"{}\": a record is {{\"key\":…,\"value\":…}}. Say --format map for "
             "{{KEY: VALUE, …}}, or --key-column NAME for objects of your own",
-            Cut(Printable(*name), 40)));
+            Cut(Printable(name), 40)));
       }
-      if (MemberNamed(*members, *name) != nullptr || members->size() == kMembersMax) {
+      if (MemberNamed(*members, name) != nullptr || members->size() == kMembersMax) {
         return absl::InvalidArgumentError(
             members->size() == kMembersMax
                 ? fmt::format("an object has more than {} members", kMembersMax)
-                : fmt::format("\"{}\" is given twice", Printable(*name)));
+                : fmt::format("\"{}\" is given twice", Printable(name)));
       }
-      auto value = TakeJsonValue(text);
-      if (!value.ok()) {
-        return value.status();
-      }
-      members->push_back({.name = *std::move(name), .value = *std::move(value)});
+      ASSIGN_OR_RETURN(auto value, TakeJsonValue(text));
+      members->push_back({.name = std::move(name), .value = std::move(value)});
     }
   }
 
   absl::Status TakeRecord(Record* record) {
     members_.clear();
-    if (absl::Status status = TakeMembers(text_, /*of_record=*/true, &members_); !status.ok()) {
-      return status;
-    }
+    RETURN_IF_ERROR(TakeMembers(text_, /*of_record=*/true, &members_));
     if (MemberNamed(members_, kFailedExportField) != nullptr) {
       return absl::InvalidArgumentError(kFailedExportText);
     }
@@ -333,9 +315,7 @@ class JsonReader final : public RecordReader {
       }
       TextStream object(parent->text);  // a copy
       inner.clear();
-      if (absl::Status status = TakeMembers(&object, /*of_record=*/false, &inner); !status.ok()) {
-        return status;
-      }
+      RETURN_IF_ERROR(TakeMembers(&object, /*of_record=*/false, &inner));
       members = &inner;
       rest.remove_prefix(dot + 1);
     }
@@ -357,9 +337,7 @@ class JsonReader final : public RecordReader {
     }
     TextStream object(whole->text);
     members_.clear();
-    if (absl::Status status = TakeMembers(&object, /*of_record=*/false, &members_); !status.ok()) {
-      return status;
-    }
+    RETURN_IF_ERROR(TakeMembers(&object, /*of_record=*/false, &members_));
     if (members_.size() == 1 && members_[0].name == kFailedExportField) {
       return absl::InvalidArgumentError(kFailedExportText);
     }
@@ -390,11 +368,9 @@ class JsonReader final : public RecordReader {
 
   absl::Status TakeEntryOfMap(std::string key, std::optional<Record>* record) {
     auto piece = TakeJsonValue(text_);
-    auto value = piece.ok() ? ValueOfPiece(&*piece, Printable(key)) : piece.status();
-    if (!value.ok()) {
-      return value.status();
-    }
-    *record = Record{.key = std::move(key), .value = *std::move(value)};
+    ASSIGN_OR_RETURN(auto value,
+                     piece.ok() ? ValueOfPiece(&*piece, Printable(key)) : piece.status());
+    *record = Record{.key = std::move(key), .value = std::move(value)};
     return absl::OkStatus();
   }
 
@@ -416,18 +392,12 @@ class JsonReader final : public RecordReader {
 
   absl::Status TakeKeyOfEtcd(Record* record) {
     members_.clear();
-    if (absl::Status status = TakeMembers(text_, /*of_record=*/false, &members_); !status.ok()) {
-      return status;
-    }
+    RETURN_IF_ERROR(TakeMembers(text_, /*of_record=*/false, &members_));
     // An empty value is left out.
     for (const auto& [name, bytes] :
          {std::pair("key", &record->key), std::pair("value", &record->value)}) {
       const JsonPiece* const piece = MemberNamed(members_, name);
-      auto decoded = piece == nullptr ? std::string() : Base64OfPiece(*piece, name);
-      if (!decoded.ok()) {
-        return decoded.status();
-      }
-      *bytes = *std::move(decoded);
+      ASSIGN_OR_RETURN(*bytes, piece == nullptr ? std::string() : Base64OfPiece(*piece, name));
     }
     if (const JsonPiece* lease = MemberNamed(members_, "lease");
         lease != nullptr && lease->text != "0") {

@@ -1,6 +1,7 @@
 // RecordReader: what redis-cli --csv prints. That is no CSV: its strings are escaped as in C.
 #include <utility>
 
+#include "common/status_macros.h"
 #include "tools/kvctl/import/record_reader.h"
 #include "tools/kvctl/output/encoding.h"
 
@@ -23,11 +24,8 @@ class RedisReader final : public RecordReader {
       return absl::InvalidArgumentError(
           "its last key has no value: keys and values must alternate, as HGETALL prints them");
     }
-    auto value = key.ok() ? TakeCell() : key.status();
-    if (!value.ok()) {
-      return value.status();
-    }
-    return Record{.key = *std::move(key), .value = *std::move(value)};
+    ASSIGN_OR_RETURN(auto value, key.ok() ? TakeCell() : key.status());
+    return Record{.key = *std::move(key), .value = std::move(value)};
   }
 
  private:

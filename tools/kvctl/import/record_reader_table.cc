@@ -4,6 +4,7 @@
 #include <iterator>
 #include <utility>
 
+#include "common/status_macros.h"
 #include "fmt/format.h"
 #include "tools/kvctl/import/csv_row.h"
 #include "tools/kvctl/import/record_reader.h"
@@ -76,24 +77,18 @@ class TableReader final : public RecordReader {
   TableReader(TextStream* text, InputFormat form) : RecordReader(text), form_(std::move(form)) {}
 
   absl::StatusOr<std::optional<Record>> Next() override {
-    if (absl::Status status = width_ == 0 && text_->Has(1) ? TakeHead() : absl::OkStatus();
-        !status.ok()) {
-      return status;
-    }
+    RETURN_IF_ERROR(width_ == 0 && text_->Has(1) ? TakeHead() : absl::OkStatus());
     while (text_->Has(1)) {
       line_ = text_->line();
-      auto row = PeekCsvRow(text_, 0, dialect_);
-      if (!row.ok()) {
-        return row.status();
-      }
-      const std::string_view bytes = text_->Take(row->end);
-      if (row->IsBlank() || (dialect_.trims_spaces && !has_records_ && IsRuleLine(bytes))) {
+      ASSIGN_OR_RETURN(auto row, PeekCsvRow(text_, 0, dialect_));
+      const std::string_view bytes = text_->Take(row.end);
+      if (row.IsBlank() || (dialect_.trims_spaces && !has_records_ && IsRuleLine(bytes))) {
         continue;
       }
       if (form_.encoding != kBinaryEncoding && !IsUtf8(bytes)) {
         return NotUtf8Error();
       }
-      if (RepeatsHead(row->cells)) {
+      if (RepeatsHead(row.cells)) {
         if (form_.skips_headers) {
           continue;
         }
@@ -103,8 +98,8 @@ class TableReader final : public RecordReader {
       std::optional<Record> record(std::in_place);
       absl::Status status = bytes.find('\\') == std::string_view::npos
                                 ? absl::OkStatus()
-                                : CheckBackslashes(row->cells, bytes);
-      status.Update(TakeCells(std::move(row->cells), &*record));
+                                : CheckBackslashes(row.cells, bytes);
+      status.Update(TakeCells(std::move(row.cells), &*record));
       if (!status.ok()) {
         return status;
       }
@@ -145,25 +140,22 @@ class TableReader final : public RecordReader {
     if (!text_->Has(1) || (form_.has_head.value_or(true) && TakeHeadByNames(delimiters))) {
       return text_->Has(1) || width_ > 0 ? SettleColumns() : absl::OkStatus();
     }
-    auto first = PeekFirstRow(delimiters);
-    if (!first.ok()) {
-      return first.status();
-    }
+    ASSIGN_OR_RETURN(auto first, PeekFirstRow(delimiters));
     const bool by_numbers = ColumnNumbered(form_.key_column) != kNoColumn;
     if (form_.has_head == std::nullopt && by_numbers) {
       return absl::InvalidArgumentError(
           fmt::format("say whether this is a header (--header) or a record (--no-header): {}",
-                      ListOfCells(first->cells)));
+                      ListOfCells(first.cells)));
     }
     if (!by_numbers && !(form_.has_head && form_.key_column.empty())) {
       return absl::InvalidArgumentError(fmt::format(
           "no column is named '{}'; the first row has {}. Name key and value by --key-column and "
           "--value-column, or say --no-header, --format env or --format redis",
-          form_.key_column.empty() ? "key" : form_.key_column, ListOfCells(first->cells)));
+          form_.key_column.empty() ? "key" : form_.key_column, ListOfCells(first.cells)));
     }
-    width_ = first_row_cells_ = first->cells.size();
+    width_ = first_row_cells_ = first.cells.size();
     if (*form_.has_head) {
-      SetHead(*first);
+      SetHead(first);
     }
     key_ = by_numbers ? ColumnNumbered(form_.key_column) : 0;
     return SettleColumns();
@@ -353,9 +345,7 @@ class TableReader final : public RecordReader {
   }
 
   absl::Status TakeCells(std::vector<std::string> cells, Record* record) {
-    if (absl::Status status = DropEmptyCells(&cells); !status.ok()) {
-      return status;
-    }
+    RETURN_IF_ERROR(DropEmptyCells(&cells));
     if (IsEndOfFailedExport(cells)) {
       return absl::InvalidArgumentError(kFailedExportText);
     }

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstdint>
 
+#include "common/status_macros.h"
 #include "common/text_parsing.h"
 #include "fmt/format.h"
 #include "quorate/options.h"
@@ -72,11 +73,7 @@ absl::Status UnescapeCsv(std::string_view escaped, Record* record) {
   }
   for (std::string* cell : {&record->key, &record->value}) {
     cell->erase(0, cell->starts_with('\'') ? 1 : 0);
-    auto bytes = escaped == "base64" ? FromBase64(*cell) : std::move(*cell);
-    if (!bytes.ok()) {
-      return bytes.status();
-    }
-    *cell = *std::move(bytes);
+    ASSIGN_OR_RETURN(*cell, escaped == "base64" ? FromBase64(*cell) : std::move(*cell));
   }
   return absl::OkStatus();
 }

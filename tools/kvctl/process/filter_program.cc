@@ -11,6 +11,7 @@
 #include <thread>
 
 #include "absl/cleanup/cleanup.h"
+#include "common/status_macros.h"
 #include "fmt/format.h"
 #include "tools/kvctl/output/encoding.h"
 #include "tools/kvctl/process/child_process.h"
@@ -54,17 +55,14 @@ absl::StatusOr<std::string> RunFilter(const std::vector<std::string>& command,
     return absl::ResourceExhaustedError("there is no memory for its input");
   }
   std::signal(SIGCHLD, SIG_DFL);  // if it were ignored, the exit code would be lost
-  auto child = ChildProcess::Start({.command = command,
-                                    .input = files[0],
-                                    .output = files[1],
-                                    .errors = files[2],
-                                    .inherited = inherited});
-  if (!child.ok()) {
-    return child.status();
-  }
+  ASSIGN_OR_RETURN(auto child, ChildProcess::Start({.command = command,
+                                                    .input = files[0],
+                                                    .output = files[1],
+                                                    .errors = files[2],
+                                                    .inherited = inherited}));
   const auto deadline = std::chrono::steady_clock::now() + kFilterTimeMax;
   for (std::string why;; std::this_thread::sleep_for(std::chrono::milliseconds(1))) {
-    const std::optional<int> code = child->ExitCode();
+    const std::optional<int> code = child.ExitCode();
     if (BytesInFile(files[1]) + BytesInFile(files[2]) > output_bytes_max) {
       why = fmt::format("it printed more than {} bytes", output_bytes_max);
     } else if (!code && std::chrono::steady_clock::now() > deadline) {
@@ -81,7 +79,7 @@ absl::StatusOr<std::string> RunFilter(const std::vector<std::string>& command,
                                                : Printable(said.substr(0, said.find('\n'))));
     }
     if (!why.empty()) {
-      child->Signal(SIGKILL);
+      child.Signal(SIGKILL);
     }
   }
 }

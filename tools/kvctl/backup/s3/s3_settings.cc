@@ -4,6 +4,7 @@
 #include <array>
 
 #include "absl/strings/ascii.h"
+#include "common/status_macros.h"
 #include "fmt/format.h"
 
 namespace quorate::kvctl {
@@ -102,9 +103,7 @@ absl::StatusOr<S3Settings> S3SettingsOf(std::string_view url, const S3Flags& fla
                        "/.aws/credentials"));
   settings.profile = FirstSet(
       {flags.profile, variable("AWS_PROFILE"), variable("AWS_DEFAULT_PROFILE"), "default"});
-  if (absl::Status status = FindServers(flags, variable, &settings); !status.ok()) {
-    return status;
-  }
+  RETURN_IF_ERROR(FindServers(flags, variable, &settings));
   return settings;
 }
 

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "absl/functional/function_ref.h"
+#include "common/status_macros.h"
 #include "fmt/format.h"
 #include "tools/kvctl/backup/file_names.h"
 #include "tools/kvctl/backup/s3/aws_credentials.h"
@@ -244,11 +245,8 @@ class S3Store final : public FileStore {
 
 absl::StatusOr<std::unique_ptr<FileStore>> OpenS3(
     S3Settings settings, std::function<void(const std::string&)> on_retry) {
-  const auto lib = LoadLibcurl();
-  if (!lib.ok()) {
-    return lib.status();
-  }
-  return std::make_unique<S3Store>(*lib, std::move(settings), std::move(on_retry));
+  ASSIGN_OR_RETURN(const auto lib, LoadLibcurl());
+  return std::make_unique<S3Store>(lib, std::move(settings), std::move(on_retry));
 }
 
 }  // namespace quorate::kvctl
