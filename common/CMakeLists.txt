@@ -15,7 +15,7 @@ quorate_library(quorate_common_grpc SOURCES grpc_log.cc tls/grpc_dial.cc tls/grp
 quorate_test(common_test
   SOURCES address_test.cc burst_test.cc clock_test.cc event_loop_test.cc lent_thread_test.cc random_test.cc
           routing_key_test.cc step_pump_test.cc timer_table_test.cc text_parsing_test.cc
-          status_macros_test.cc testing/manual_loops_test.cc
+          backoff_test.cc periodic_task_test.cc status_macros_test.cc testing/manual_loops_test.cc
   DEPENDS quorate_runtime_testing)
 quorate_test(grpc_exit_test SOURCES tls/grpc_exit_test.cc DEPENDS quorate_common_grpc)
 quorate_test(tls_test
