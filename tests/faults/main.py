@@ -1,5 +1,5 @@
 """Runs a cluster of real processes, lets clients work on it, breaks things, and judges what the clients
-saw. `tools/faults --help` is for people; docs/internals/fault-injection.md says how to read a report."""
+saw. `tools/faults --help` is for people; docs/internals/reliability.md says how to read a report."""
 
 import argparse
 import os

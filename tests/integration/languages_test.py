@@ -1,4 +1,4 @@
-"""The Go program of docs/using/clients.md counts exactly while nodes die and answers are lost. The Python and Node.js
+"""The Go program of docs/using/grpc.md counts exactly while nodes die and answers are lost. The Python and Node.js
 libraries pass their own tests, and the manual's programs for them run."""
 
 import collections
@@ -18,7 +18,7 @@ from cluster import PATIENCE_S, wait_until
 from plain_grpc import CHANNEL_OPTIONS, messages
 
 TREE = pathlib.Path(cluster.TREE)
-PAGE = (TREE / "docs/using/clients.md").read_text(encoding="utf-8")
+PAGE = (TREE / "docs/using/grpc.md").read_text(encoding="utf-8")
 ENVIRONMENT = {**os.environ, "GRPC_GO_RETRY": "on", "no_proxy": "127.0.0.1", "NO_PROXY": "127.0.0.1"}
 KEYS = [f"word-{number}" for number in range(16)]
 # Of the input; so the program always has a request under way, whenever a node dies.
@@ -105,7 +105,7 @@ class LanguagesTest(libraries.LibraryTest):
 
     def test_the_page_shows_the_program(self):
         self.assertEqual(blocks("go"), [(TREE / "examples/go/count.go").read_text(encoding="utf-8")],
-                         "docs/using/clients.md and examples/go/count.go differ")
+                         "docs/using/grpc.md and examples/go/count.go differ")
 
     def test_counters_are_exact_while_nodes_are_killed_in_turn(self):
         self.start_cluster(relayed=False)

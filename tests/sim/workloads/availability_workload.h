@@ -1,4 +1,4 @@
-// The `availability` workload holds the cluster to docs/internals/guarantees.md while a fault is
+// The `availability` workload holds the cluster to docs/internals/reliability.md while a fault is
 // there. Each operation is one kind of request, which its client repeats until it is served:
 //
 //   get N, put N, transact N, scan 0    in raft keyspaces; N chooses the key
