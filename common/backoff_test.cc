@@ -1,8 +1,8 @@
 #include "common/backoff.h"
 
-#include <set>
+#include <gtest/gtest.h>
 
-#include "gtest/gtest.h"
+#include <set>
 
 namespace quorate {
 namespace {

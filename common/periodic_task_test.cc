@@ -1,10 +1,11 @@
 #include "common/periodic_task.h"
 
+#include <gtest/gtest.h>
+
 #include <chrono>
 #include <memory>
 
 #include "common/testing/manual_loops.h"
-#include "gtest/gtest.h"
 
 namespace quorate {
 namespace {

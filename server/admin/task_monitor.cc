@@ -50,9 +50,10 @@ TaskMonitor::TaskMonitor(const Parts& parts) : parts_(parts) {
 }
 
 void TaskMonitor::Start() {
-  plan_ = {};
-  Poll(parts_.membership->LatestReport());
-  parts_.control->PostAt(parts_.clock->Now() + kTaskPollInterval, [this] { Start(); });
+  poller_.Start(parts_.control, parts_.clock, kTaskPollInterval, [this] {
+    plan_ = {};
+    Poll(parts_.membership->LatestReport());
+  });
 }
 
 kv::v1::ListTasksResponse TaskMonitor::List(const Report& report) {

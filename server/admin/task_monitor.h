@@ -5,6 +5,7 @@
 #include <memory>
 #include <vector>
 
+#include "common/periodic_task.h"
 #include "kv/v1/admin.pb.h"
 #include "server/admin/open_tasks.h"
 #include "server/admin/task_history.h"
@@ -72,6 +73,7 @@ class TaskMonitor {
   TaskSurvey survey_;
   TaskHistory history_;
   Plan plan_;
+  PeriodicTask poller_;
 };
 
 }  // namespace quorate

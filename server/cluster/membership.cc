@@ -98,7 +98,7 @@ void Membership::Start(internal::v1::ClusterState cached, ViewListener* listener
     ApplyView(*view);
   }
   control_->Post([this] {
-    Tick();
+    ticker_.Start(control_, clock_, tick_interval_, [this] { Tick(); });
     quiescence_gossip_.Start();
     if (const auto view = parts_.view->Get(); view != nullptr) {
       listener_->OnView(view);
@@ -110,6 +110,7 @@ void Membership::Start(internal::v1::ClusterState cached, ViewListener* listener
 
 void Membership::StopOnLoop() {
   stopped_ = true;
+  ticker_.Stop();
   parts_.publisher->Stop();
   own_.Stop();
   bootstrap_.Stop();
@@ -120,9 +121,6 @@ void Membership::StopOnLoop() {
 }
 
 void Membership::Tick() {
-  if (stopped_) {
-    return;
-  }
   const auto view = parts_.view->Get();
   const std::set<std::string> addresses = KnownAddresses(view.get());
   if (own_.IsUnjoined() && !bootstrap_.IsProbing()) {
@@ -143,7 +141,6 @@ void Membership::Tick() {
     placement_controller_.ReportDamage();
     placement_controller_.Reconcile();
   }
-  control_->PostAt(clock_->Now() + tick_interval_, [this] { Tick(); });
 }
 
 void Membership::OnEnvelope(Envelope envelope) {

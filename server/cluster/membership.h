@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "common/callback.h"
+#include "common/periodic_task.h"
 #include "internal/v1/cluster_state.pb.h"
 #include "internal/v1/peer.pb.h"
 #include "server/cluster/controllers/disk_gauge.h"
@@ -132,6 +133,7 @@ class Membership : public EnvelopeReceiver, public ReplicaListener, public ViewL
 
   // The members below are used only on the control loop.
   bool stopped_ = false;
+  PeriodicTask ticker_;
   LocalMember own_;
   ClusterBootstrap bootstrap_;
   JoinClient join_client_;

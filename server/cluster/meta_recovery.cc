@@ -47,8 +47,8 @@ void MetaRecovery::Add(Call call) {
                         "too many recovery requests are pending"));
   } else {
     calls_.push_back(std::move(call));
-    if (calls_.size() == 1) {
-      Poll();
+    if (const auto next = calls_.size() == 1 ? Poll() : std::nullopt) {
+      poller_.StartAt(control_, *next, [this] { return Poll(); });
     }
   }
 }
@@ -61,7 +61,7 @@ void MetaRecovery::Stop() {
   }
 }
 
-void MetaRecovery::Poll() {
+PeriodicTask::NextRun MetaRecovery::Poll() {
   for (auto call = calls_.begin(); call != calls_.end();) {
     if (Answer answer = Advance(&*call)) {
       call->done(*std::move(answer));
@@ -70,9 +70,7 @@ void MetaRecovery::Poll() {
       ++call;
     }
   }
-  if (!calls_.empty()) {
-    control_->PostAt(clock_->Now() + kRecoveryPollInterval, [this] { Poll(); });
-  }
+  return calls_.empty() ? std::nullopt : std::optional(clock_->Now() + kRecoveryPollInterval);
 }
 
 MetaRecovery::Answer MetaRecovery::Advance(Call* call) {

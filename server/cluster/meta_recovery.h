@@ -8,6 +8,7 @@
 #include <string>
 
 #include "absl/status/statusor.h"
+#include "common/periodic_task.h"
 #include "kv/v1/admin.pb.h"
 #include "server/cluster/local_member.h"
 #include "server/cluster/meta_client.h"
@@ -62,7 +63,7 @@ class MetaRecovery {
   using Answer = std::optional<absl::StatusOr<Response>>;
 
   void Add(Call call);
-  void Poll();
+  PeriodicTask::NextRun Poll();
   [[nodiscard]] Answer Advance(Call* call);
   [[nodiscard]] Answer Decide(const ClusterView& view, Call* call);
   [[nodiscard]] absl::Status Refusal(const ClusterView& view, const Call& call) const;
@@ -77,6 +78,7 @@ class MetaRecovery {
   bool proposing_ = false;
   // A poll is scheduled whenever this is not empty.
   std::list<Call> calls_;
+  PeriodicTask poller_;
 };
 
 }  // namespace quorate

@@ -4,6 +4,7 @@
 #include <set>
 #include <utility>
 
+#include "common/backoff.h"
 #include "fmt/format.h"
 #include "proto/error_detail.h"
 #include "server/exchange/read_index_exchange.h"
@@ -18,9 +19,8 @@ using std::chrono::seconds;
 constexpr Duration kReadIndexTimeout = milliseconds(500);
 // The time allowed for entries up to the read index to arrive and be applied here.
 constexpr Duration kCatchUpTime = milliseconds(1000);
-// The first and the longest retry delay of a session read while no leader answers.
-constexpr Duration kSessionRetryDelay = milliseconds(50);
-constexpr Duration kSessionRetryDelayMax = seconds(1);
+// A session read retries after these pauses while no leader answers.
+constexpr Backoff kSessionBackoff{.first = milliseconds(50), .max = seconds(1)};
 
 int64_t Millis(Duration duration) { return std::chrono::ceil<milliseconds>(duration).count(); }
 
@@ -151,7 +151,7 @@ struct ReplicaReader::SinceRead {
   CallOptions options;
   MonotonicTime arrived;
   Callback<ReplicaRead> done;
-  Duration pause = kSessionRetryDelay;
+  int retries = 0;
 };
 
 void ReplicaReader::GetSince(GroupId group, std::string key, Version seen, CallOptions options,
@@ -189,8 +189,7 @@ void ReplicaReader::CatchUp(const std::shared_ptr<SinceRead>& read) {
 }
 
 void ReplicaReader::StepLater(const std::shared_ptr<SinceRead>& read, const absl::Status& why) {
-  const MonotonicTime next = parts_.clock->Now() + read->pause;
-  read->pause = std::min(2 * read->pause, kSessionRetryDelayMax);
+  const MonotonicTime next = parts_.clock->Now() + kSessionBackoff.Delay(read->retries++);
   if (next < read->options.deadline) {
     parts_.control->PostAt(next, [this, read] { Step(read, 0); });
     return;

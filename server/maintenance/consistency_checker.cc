@@ -28,7 +28,9 @@ ConsistencyChecker::ConsistencyChecker(const Parts& parts, const ConsistencyChec
             return std::vector<Sample>{{{}, static_cast<double>(ListDiffering().size())}};
           })) {}
 
-void ConsistencyChecker::Start() { Tick(); }
+void ConsistencyChecker::Start() {
+  ticker_.Start(parts_.control, parts_.clock, options_.poll_interval, [this] { Tick(); });
+}
 
 void ConsistencyChecker::Tick() {
   if (const auto view = parts_.view->Get(); view != nullptr) {
@@ -36,7 +38,6 @@ void ConsistencyChecker::Tick() {
       ProposeCheck(group);
     }
   }
-  parts_.control->PostAt(parts_.clock->Now() + options_.poll_interval, [this] { Tick(); });
 }
 
 void ConsistencyChecker::RefreshGroups(const ClusterView& view) {

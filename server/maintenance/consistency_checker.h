@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "common/mutex.h"
+#include "common/periodic_task.h"
 #include "internal/v1/peer.pb.h"
 #include "server/cluster/peers/peer_messenger.h"
 #include "server/cluster/state/cluster_view.h"
@@ -80,6 +81,7 @@ class ConsistencyChecker : public EnvelopeReceiver, public ReplicaListener {
   const ConsistencyCheckOptions options_;
   Counter& checked_;
   uint64_t epoch_ = 0;
+  PeriodicTask ticker_;
   mutable Mutex mutex_;
   std::map<uint64_t /*group*/, Group> groups_ ABSL_GUARDED_BY(mutex_);
   std::shared_ptr<void> collector_;  // last, because the metric reads the members above

@@ -51,7 +51,9 @@ HintedHandoff::HintedHandoff(const Parts& parts, const HintOptions& options)
            .help = "Hints that were delivered to all replicas and deleted here."})),
       rate_(options.bytes_per_second) {}
 
-void HintedHandoff::Start() { Tick(); }
+void HintedHandoff::Start() {
+  ticker_.Start(parts_.context->control, clock_, kHintTick, [this] { Tick(); });
+}
 
 bool HintedHandoff::HasNone(uint64_t keyspace_id, uint64_t epoch) const {
   return last_epoch_ >= epoch && !last_.left.contains(keyspace_id);
@@ -100,7 +102,6 @@ void HintedHandoff::Tick() {
   if (view != nullptr && KeepsHints(view->state()) && scope_.empty() && IsDue(*view)) {
     scope_.Spawn(RunPass(view));
   }
-  parts_.context->control->PostAt(clock_->Now() + kHintTick, [this] { Tick(); });
 }
 
 Coroutine<> HintedHandoff::RunPass(std::shared_ptr<const ClusterView> view) {

@@ -11,6 +11,7 @@
 
 #include "absl/container/flat_hash_set.h"
 #include "common/byte_rate.h"
+#include "common/periodic_task.h"
 #include "internal/v1/command.pb.h"
 #include "server/cluster/state/cluster_view.h"
 #include "server/quorum/hint_store.h"
@@ -99,6 +100,7 @@ class HintedHandoff {
   // Hashes of (hint, owner) for confirmed deliveries. This cache of a few MB only saves requests.
   static constexpr size_t kRememberedMax = size_t{1} << 20;
   absl::flat_hash_set<uint64_t> acknowledged_;
+  PeriodicTask ticker_;
   CoroutineScope scope_{parts_.context->control};
 };
 

@@ -52,7 +52,9 @@ std::vector<std::pair<ReplicaId, uint64_t>> OwnersToFence(NodeId node,
 
 }  // namespace
 
-void PolicyChanger::Start() { Tick(); }
+void PolicyChanger::Start() {
+  ticker_.Start(parts_.control, parts_.clock, kPolicyTick, [this] { Tick(); });
+}
 
 void PolicyChanger::Tick() {
   if (const auto view = parts_.view->Get(); view != nullptr) {
@@ -85,7 +87,6 @@ void PolicyChanger::Tick() {
     std::erase_if(reports_,
                   [this](const auto& reports) { return !steps_.contains(reports.first); });
   }
-  parts_.control->PostAt(parts_.clock->Now() + kPolicyTick, [this] { Tick(); });
 }
 
 bool PolicyChanger::IsReady(const ClusterView& view, const kv::v1::Keyspace& keyspace) const {

@@ -7,6 +7,7 @@
 #include <set>
 
 #include "absl/functional/any_invocable.h"
+#include "common/periodic_task.h"
 #include "internal/v1/peer.pb.h"
 #include "server/cluster/meta_client.h"
 #include "server/cluster/peers/peer_messenger.h"
@@ -82,6 +83,7 @@ class PolicyChanger : public EnvelopeReceiver {
 
   const Parts parts_;
   std::map<uint64_t /*keyspace*/, Step> steps_;
+  PeriodicTask ticker_;
   // Only the meta leader uses these.
   std::map<uint64_t /*keyspace*/, Reports> reports_;
   bool proposing_ = false;

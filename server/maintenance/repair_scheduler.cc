@@ -38,14 +38,15 @@ RepairScheduler::RepairScheduler(Parts parts, const RepairOptions& options)
           {.name = "quorate_repair_bytes_total",
            .help = "Approximate bytes that anti-entropy repair sent and received."})) {}
 
-void RepairScheduler::Start() { Tick(); }
+void RepairScheduler::Start() {
+  ticker_.Start(parts_.tools.context->control, clock_, kTick, [this] { Tick(); });
+}
 
 void RepairScheduler::Tick() {
   RefreshPairs();
   if (scope_.empty() && !pairs_.empty()) {
     scope_.Spawn(SweepDuePairs());
   }
-  parts_.tools.context->control->PostAt(clock_->Now() + kTick, [this] { Tick(); });
 }
 
 void RepairScheduler::RefreshPairs() {

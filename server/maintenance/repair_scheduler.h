@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "absl/functional/any_invocable.h"
+#include "common/periodic_task.h"
 #include "kv/v1/admin.pb.h"
 #include "server/cluster/state/cluster_view.h"
 #include "server/quorum/repair_sweep.h"
@@ -105,6 +106,7 @@ class RepairScheduler {
   Pairs pairs_;
   std::optional<RepairSweep> sweep_;  // the one in progress
   Key sweep_key_{};
+  PeriodicTask ticker_;
   CoroutineScope scope_{parts_.tools.context->control};
 };
 

@@ -32,7 +32,9 @@ TombstonePurger::TombstonePurger(Parts parts, const PurgeOptions& options)
           parts_.metrics->GetCounter({.name = "quorate_purged_marks_total",
                                       .help = "Tombstones purged from quorum replicas here."})) {}
 
-void TombstonePurger::Start() { Tick(); }
+void TombstonePurger::Start() {
+  ticker_.Start(parts_.control, parts_.clock, options_.poll_interval, [this] { Tick(); });
+}
 
 uint64_t TombstonePurger::FloorNow() const {
   const auto keep = std::chrono::duration_cast<std::chrono::microseconds>(options_.keep).count();
@@ -67,7 +69,6 @@ void TombstonePurger::Tick() {
       scope_.Spawn(PurgeOwners());
     }
   }
-  parts_.control->PostAt(parts_.clock->Now() + options_.poll_interval, [this] { Tick(); });
 }
 
 bool TombstonePurger::NeedsPurge(const ClusterView& view, const kv::v1::Keyspace& keyspace,

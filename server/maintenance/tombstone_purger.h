@@ -5,6 +5,7 @@
 #include <map>
 #include <optional>
 
+#include "common/periodic_task.h"
 #include "internal/v1/peer.pb.h"
 #include "server/cluster/meta_client.h"
 #include "server/cluster/peers/liveness.h"
@@ -104,6 +105,7 @@ class TombstonePurger : public EnvelopeReceiver {
   // because one fast clock would otherwise raise the floor for good.
   PurgeRequests requests_;
   bool proposing_ = false;
+  PeriodicTask ticker_;
   CoroutineScope scope_{parts_.control};
 };
 

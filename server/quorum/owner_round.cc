@@ -283,7 +283,7 @@ void OwnerRound::Ask(size_t index) {
     asked.sent += asked.whole ? 1 : 0;
     node = replies_[index].owner.node;
     // Nothing is lost between this node and itself.
-    const Duration time = kAnswerTimeout * (1 << std::min(asked.timeouts, 16));
+    const Duration time = kAnswerTimeout.Delay(asked.timeouts);
     ++asked.attempts;
     until =
         node == partition_.self
@@ -312,8 +312,7 @@ void OwnerRound::Ask(size_t index) {
 std::optional<Duration> OwnerRound::RecordAnswer(size_t index, absl::StatusOr<OwnerAnswer> answer) {
   OwnerReply& reply = replies_[index];
   Progress& asked = progress_[index];
-  const Duration pause =
-      std::min<Duration>(kPauseMax, kHedgeDelay * (1 << std::min(asked.attempts, 5)));
+  const Duration pause = kRetryPause.Delay(asked.attempts);
   const bool merge = options_.request.has_merge();
   const bool asked_whole = std::exchange(asked.whole, true);
   if (!answer.ok()) {

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "common/backoff.h"
 #include "common/mutex.h"
 #include "internal/v1/peer.pb.h"
 #include "proto/keyspace_settings.h"
@@ -92,9 +93,10 @@ class OwnerRound : public std::enable_shared_from_this<OwnerRound> {
   static constexpr Duration kHedgeDelay = std::chrono::milliseconds(kHedgeMsMax);
   // A request counts as lost after this timeout, which doubles each time. Probes are cheap, so
   // theirs grows only to kProbeIntervalMax.
-  static constexpr Duration kAnswerTimeout = std::chrono::milliseconds(250);
+  static constexpr Backoff kAnswerTimeout{.first = std::chrono::milliseconds(250),
+                                          .max = std::chrono::seconds(16'384)};
   static constexpr Duration kProbeIntervalMax = std::chrono::seconds(2);
-  static constexpr Duration kPauseMax = std::chrono::seconds(1);
+  static constexpr Backoff kRetryPause{.first = kHedgeDelay, .max = std::chrono::seconds(1)};
   static constexpr Duration kCheckIntervalMax = std::chrono::milliseconds(500);
 
   OwnerRound(const QuorumContext* context, const QuorumPartition& partition, Options options,

@@ -209,8 +209,7 @@ void ScanOperation::Fetch(const Share& share) {
   const kv::v1::PartitionPlacement& placement = *plan_.partitions[share.partition];
   PageQuery query = QueryOf(share);
   const MonotonicTime until =
-      std::min(plan_.deadline,
-               context_->clock->Now() + kAttemptTimeout * (1 << std::min(share.attempts, 6U)));
+      std::min(plan_.deadline, context_->clock->Now() + kAttemptTimeout.Delay(share.attempts));
   auto self = shared_from_this();
   if (!plan_.quorum.empty()) {
     // Use the whole timeout: the coordinator asks all owners, so a retry could do no better.

@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "common/backoff.h"
 #include "common/mutex.h"
 #include "raft/types.h"
 #include "server/cluster/state/cluster_view.h"
@@ -58,8 +59,9 @@ class ScanOperation : public std::enable_shared_from_this<ScanOperation> {
  private:
   // Limits the shares in flight, and so the memory, since each holds at least one value.
   static constexpr size_t kParallelMax = 16;
-  // The timeout of a share's first attempt. It doubles with each retry, in case the page is slow.
-  static constexpr Duration kAttemptTimeout = std::chrono::seconds(1);
+  // The timeout of an attempt at a share doubles with each retry, in case the page is slow.
+  static constexpr Backoff kAttemptTimeout{.first = std::chrono::seconds(1),
+                                           .max = std::chrono::seconds(64)};
   static constexpr Duration kRetryDelay = std::chrono::milliseconds(30);
   // The total time for skipping deleted keys, capped at half the timeout. Clients try another node
   // after a second. Shares that are read again get half as much on top.

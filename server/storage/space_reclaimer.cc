@@ -57,12 +57,12 @@ uint64_t HeldBytesOf(rocksdb::DB* db) {
 
 SpaceReclaimer::SpaceReclaimer(Parts parts)
     : parts_(std::move(parts)), next_full_poll_(parts_.clock->Now() + kFullPollInterval) {
-  parts_.loop->PostAt(parts_.clock->Now() + kPollInterval, [this] { Poll(); });
+  poller_.StartAt(parts_.loop, parts_.clock->Now() + kPollInterval, [this] { return Poll(); });
 }
 
-void SpaceReclaimer::Poll() {
+PeriodicTask::NextRun SpaceReclaimer::Poll() {
   if (stopped_) {
-    return;
+    return std::nullopt;
   }
   const MonotonicTime begun = parts_.clock->Now();
   is_urgent_ = parts_.space->NeedsSpace();
@@ -81,8 +81,7 @@ void SpaceReclaimer::Poll() {
   const Duration rest_max = !parts_.space->NeedsSpace() ? Duration::max()
                             : is_urgent_                ? work
                                                         : std::max(work, kRestWithoutSpaceMax);
-  parts_.loop->PostAt(now + std::max(kPollInterval, std::min(kRestPerWork * work, rest_max)),
-                      [this] { Poll(); });
+  return now + std::max(kPollInterval, std::min(kRestPerWork * work, rest_max));
 }
 
 void SpaceReclaimer::FlushOldData() {

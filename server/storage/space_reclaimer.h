@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "common/periodic_task.h"
 #include "raft/types.h"
 #include "server/runtime/runtime.h"
 #include "server/storage/disk_space.h"
@@ -75,7 +76,7 @@ class SpaceReclaimer {
     uint64_t gain = 0;
   };
 
-  void Poll();
+  PeriodicTask::NextRun Poll();
   void FlushOldData();
   // Finds ranges with deletions from before this process started, which only the files reveal.
   [[nodiscard]] std::vector<Span> InheritedSpans() const;
@@ -93,6 +94,7 @@ class SpaceReclaimer {
 
   const Parts parts_;
   std::atomic<bool> stopped_{false};
+  PeriodicTask poller_;
   MonotonicTime next_full_poll_;
   std::map<ReplicaId, Deletions> deletions_;
   std::optional<std::vector<Span>> inherited_;  // still to compact; unset until the first search

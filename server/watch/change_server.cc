@@ -56,9 +56,7 @@ void ChangeServer::Serve(ChangesRequest request, absl::AnyInvocable<void(Changes
     parts_.feed->Want(partition->first);
   }
   ++partition->second.polls;
-  if (!std::exchange(ticking_, true)) {
-    parts_.loop.PostAt(now + kWatchTick, [this] { Tick(); });
-  }
+  ticker_.StartAt(&parts_.loop, now + kWatchTick, [this] { return Tick(); });
   Step(std::make_unique<ChangePoll>(ChangePoll{
       .request = std::move(request), .reply = std::move(reply), .until = now + kWatchWait}));
 }
@@ -296,7 +294,7 @@ void ChangeServer::OnFeedAdvanced() {
   }
 }
 
-void ChangeServer::Tick() {
+PeriodicTask::NextRun ChangeServer::Tick() {
   const MonotonicTime now = parts_.clock->Now();
   for (auto each = partitions_.begin(); each != partitions_.end();) {
     Partition& partition = each->second;
@@ -317,10 +315,7 @@ void ChangeServer::Tick() {
     }
     ++each;
   }
-  ticking_ = !partitions_.empty();
-  if (ticking_) {
-    parts_.loop.PostAt(now + kWatchTick, [this] { Tick(); });
-  }
+  return partitions_.empty() ? std::nullopt : std::optional(now + kWatchTick);
 }
 
 }  // namespace quorate

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "common/periodic_task.h"
 #include "server/replication/change_feed.h"
 #include "server/storage/disk_space.h"
 #include "server/watch/waiting_polls.h"
@@ -77,7 +78,7 @@ class ChangeServer {
   void Answer(OwnedPoll poll, internal::v1::ChangesResponse response);
   void Refuse(OwnedPoll poll, std::string_view why);
   void OnFeedAdvanced();
-  void Tick();
+  PeriodicTask::NextRun Tick();
   // Returns whether the replicas here may be dropping new entries for lack of space.
   [[nodiscard]] bool IsDiskExhausted() const;
   [[nodiscard]] Duration ProofInterval() const;
@@ -88,7 +89,7 @@ class ChangeServer {
   size_t weight_ = 0;                        // of all polls
   std::deque<HistoryRead> history_reads_;    // not yet begun
   size_t histories_in_progress_ = 0;
-  bool ticking_ = false;
+  PeriodicTask ticker_;
 };
 
 }  // namespace quorate

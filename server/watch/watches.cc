@@ -73,9 +73,7 @@ absl::StatusOr<uint64_t> Watches::Open(WatchPlan plan) {
   loop_.Post([this, watch, watcher = std::move(watcher)] {
     watchers_.emplace(watch, watcher);
     open_gauge_.Set(static_cast<int64_t>(watchers_.size()));
-    if (!std::exchange(ticking_, true)) {
-      loop_.PostAt(clock_->Now() + kWatchTick, [this] { Tick(); });
-    }
+    ticker_.StartAt(&loop_, clock_->Now() + kWatchTick, [this] { return Tick(); });
   });
   return watch;
 }
@@ -105,7 +103,7 @@ void Watches::Stop() {
   });
 }
 
-void Watches::Tick() {
+PeriodicTask::NextRun Watches::Tick() {
   const MonotonicTime now = clock_->Now();
   int64_t lagging = 0;
   for (const auto& [watch, watcher] : watchers_) {
@@ -114,10 +112,7 @@ void Watches::Tick() {
   }
   lagging_gauge_.Set(lagging);
   event_bytes_ = budget_.bytes();
-  ticking_ = !watchers_.empty();
-  if (ticking_) {
-    loop_.PostAt(now + kWatchTick, [this] { Tick(); });
-  }
+  return watchers_.empty() ? std::nullopt : std::optional(now + kWatchTick);
 }
 
 }  // namespace quorate

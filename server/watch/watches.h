@@ -6,6 +6,7 @@
 #include <map>
 #include <memory>
 
+#include "common/periodic_task.h"
 #include "server/watch/change_exchange.h"
 #include "server/watch/change_server.h"
 #include "server/watch/watch_limits.h"
@@ -45,7 +46,7 @@ class Watches {
   [[nodiscard]] EnvelopeReceiver* receiver() { return &exchange_; }
 
  private:
-  void Tick();
+  PeriodicTask::NextRun Tick();
 
   const WatchLimits limits_;
   Clock* const clock_;
@@ -63,7 +64,7 @@ class Watches {
   WatchBudget budget_;
   const WatcherContext context_;
   std::map<uint64_t, std::shared_ptr<Watcher>> watchers_;
-  bool ticking_ = false;
+  PeriodicTask ticker_;
 
   const std::shared_ptr<void> memory_metric_;
 };

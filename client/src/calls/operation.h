@@ -48,7 +48,7 @@ struct CoreParts {
 
   Duration JitteredBackoff(int round) ABSL_LOCKS_EXCLUDED(random_mutex) {
     MutexLock lock(&random_mutex);
-    return Backoff(round, random);
+    return RetryPause(round, random);
   }
   Duration AdvisedPause(Duration advice, int round) ABSL_LOCKS_EXCLUDED(random_mutex) {
     MutexLock lock(&random_mutex);

@@ -4,6 +4,7 @@
 #include <chrono>
 
 #include "client/src/transport/node_error.h"
+#include "common/backoff.h"
 #include "common/random.h"
 #include "proto/error_detail.h"
 #include "proto/method.h"
@@ -11,12 +12,12 @@
 namespace quorate::client {
 namespace {
 
-constexpr Duration kBackoffFirst = std::chrono::milliseconds(20);
-constexpr int kBackoffDoublings = 3;
-constexpr Duration kFirstAttemptTimeout = std::chrono::seconds(1);
+constexpr Backoff kRetryBackoff{.first = std::chrono::milliseconds(20),
+                                .max = std::chrono::milliseconds(160)};
+constexpr Backoff kAttemptTimeouts{.first = std::chrono::seconds(1),
+                                   .max = std::chrono::seconds(16)};
 constexpr int kQuickChecksPerCall = 10;
 constexpr Duration kQuickCheckMin = std::chrono::milliseconds(2);
-constexpr int kTimeoutDoublingsMax = 4;
 constexpr int kOnlyNodeTimeoutFactor = 3;
 // The rate of a link over which a live node can be heard in time.
 constexpr size_t kBytesPerSecondLeast = size_t{8} << 20;
@@ -152,26 +153,23 @@ bool MayBeWrongNode(const absl::Status& status, const std::string& address, uint
   }
 }
 
-Duration Backoff(int round, Random& random) {
-  const int doublings = std::clamp(round - 1, 0, kBackoffDoublings);
-  const Duration whole = kBackoffFirst * (1 << doublings);
-  return UniformDuration(random, whole / 2, whole);
+Duration RetryPause(int round, Random& random) {
+  return kRetryBackoff.JitteredDelay(round - 1, random);
 }
 
 Duration PauseAsAdvised(Duration advice, int round, Random& random) {
-  return std::max(UniformDuration(random, advice, advice + advice / 2), Backoff(round, random));
+  return std::max(UniformDuration(random, advice, advice + advice / 2), RetryPause(round, random));
 }
 
 Duration QuickCheckFor(Duration timeout) {
-  return timeout <= kFirstAttemptTimeout * 3 / 2
+  return timeout <= kAttemptTimeouts.first * 3 / 2
              ? std::max(timeout / kQuickChecksPerCall, kQuickCheckMin)
              : Duration::zero();
 }
 
 AttemptDeadlines DeadlinesFor(const AttemptNeeds& needs, MonotonicTime now) {
-  const int doublings = std::clamp(needs.timeouts, 0, kTimeoutDoublingsMax);
   const Duration attempt_timeouts =
-      kFirstAttemptTimeout * (1 << doublings) + TimeFor(needs.bytes, kBytesPerSecondLeast);
+      kAttemptTimeouts.Delay(needs.timeouts) + TimeFor(needs.bytes, kBytesPerSecondLeast);
   AttemptDeadlines deadlines{.silent_until = now + attempt_timeouts,
                              .busy_until = now + attempt_timeouts};
   if (needs.bulk) {

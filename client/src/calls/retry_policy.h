@@ -57,8 +57,8 @@ struct Decision {
 Decision Decide(const AttemptEnd& end);
 
 // Pause before round `round` (from 1): 20 ms doubling up to 160 ms, of which the random half is
-// jitter (AWS, "Exponential Backoff and Jitter", equal jitter).
-Duration Backoff(int round, Random& random);
+// jitter.
+Duration RetryPause(int round, Random& random);
 
 // Returns the pause when a node asked the client to wait for `advice`. It is never shorter, and has
 // up to 50% of jitter, so that clients that were refused together do not return together.

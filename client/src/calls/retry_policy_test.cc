@@ -126,11 +126,11 @@ TEST(RetryPolicyTest, OnlyAnswersOfTheReplicatedStateSettleEarlierAttempts) {
 TEST(RetryPolicyTest, BackoffGrowsWithJitterUpToItsBound) {
   SeededRandom random(1);
   for (int draw = 0; draw < 100; ++draw) {
-    EXPECT_GE(Backoff(1, random), milliseconds(10));
-    EXPECT_LE(Backoff(1, random), milliseconds(20));
-    EXPECT_GE(Backoff(3, random), milliseconds(40));
-    EXPECT_LE(Backoff(3, random), milliseconds(80));
-    EXPECT_LE(Backoff(1000, random), milliseconds(320));
+    EXPECT_GE(RetryPause(1, random), milliseconds(10));
+    EXPECT_LE(RetryPause(1, random), milliseconds(20));
+    EXPECT_GE(RetryPause(3, random), milliseconds(40));
+    EXPECT_LE(RetryPause(3, random), milliseconds(80));
+    EXPECT_LE(RetryPause(1000, random), milliseconds(320));
   }
 }
 

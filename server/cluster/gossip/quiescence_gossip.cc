@@ -28,16 +28,15 @@ std::vector<QuietGroup> Read(const Groups& from) {
 
 // Polls several times per heartbeat interval, to detect silence promptly. A late poll is skipped:
 // this process was paused, and heartbeats may be waiting to be read.
-void QuiescenceGossip::Poll(MonotonicTime due) {
-  if (stopped_) {
-    return;
-  }
-  const MonotonicTime now = clock_->Now();
-  if (now - due < heartbeat_interval_) {
-    watch_.Tick(now);
-  }
-  const MonotonicTime next = now + heartbeat_interval_ / 5;
-  control_->PostAt(next, [this, next] { Poll(next); });
+void QuiescenceGossip::Start() {
+  const Duration interval = heartbeat_interval_ / 5;
+  poller_.Start(control_, clock_, interval, [this, interval, due = clock_->Now()]() mutable {
+    const MonotonicTime now = clock_->Now();
+    if (now - due < heartbeat_interval_) {
+      watch_.Tick(now);
+    }
+    due = now + interval;
+  });
 }
 
 void QuiescenceGossip::OnHeartbeat(const internal::v1::Envelope& envelope) {

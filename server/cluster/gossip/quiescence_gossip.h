@@ -1,6 +1,7 @@
 #ifndef SERVER_CLUSTER_GOSSIP_QUIESCENCE_GOSSIP_H_
 #define SERVER_CLUSTER_GOSSIP_QUIESCENCE_GOSSIP_H_
 
+#include "common/periodic_task.h"
 #include "internal/v1/peer.pb.h"
 #include "server/cluster/membership_options.h"
 #include "server/cluster/peers/peer_messenger.h"
@@ -25,23 +26,21 @@ class QuiescenceGossip {
         watch_(host, timing.quiet_silence_max) {}
 
   // Starts polling for silent leaders.
-  void Start() { Poll(clock_->Now()); }
-  void Stop() { stopped_ = true; }
+  void Start();
+  void Stop() { poller_.Stop(); }
 
   void OnHeartbeat(const internal::v1::Envelope& envelope);
   void OnRequest(const internal::v1::Envelope& envelope) const;
   void OnAnswer(const internal::v1::Envelope& envelope) const;
 
  private:
-  void Poll(MonotonicTime due);
-
   Clock* const clock_;
   Executor* const control_;
   PeerMessenger* const messenger_;
   ReplicaHost* const host_;
   const Duration heartbeat_interval_;
   QuiescenceMonitor watch_;
-  bool stopped_ = false;
+  PeriodicTask poller_;
 };
 
 }  // namespace quorate

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "common/backoff.h"
 #include "proto/error_detail.h"
 
 namespace quorate {
@@ -70,11 +71,13 @@ LeaderSearch::Step LeaderSearch::Next(const std::vector<NodeId>& replicas,
       next != replicas.end()) {
     return {.ask = *next};
   }
-  if (!std::exchange(saw_transient_, false) || now + pause_ > until_) {
+  const Duration pause = Backoff{.first = kPauseFirst, .max = kPauseMax}.Delay(pauses_);
+  if (!std::exchange(saw_transient_, false) || now + pause > until_) {
     return {};
   }
   asked_.clear();
-  return {.pause = std::exchange(pause_, std::min(2 * pause_, kPauseMax))};
+  ++pauses_;
+  return {.pause = pause};
 }
 
 }  // namespace quorate

@@ -45,7 +45,7 @@ class LeaderSearch {
 
  private:
   MonotonicTime until_;
-  Duration pause_ = kPauseFirst;
+  int pauses_ = 0;
   NodeId leader_hint_;
   absl::Status refusal_;
   // The nodes tried in this round.

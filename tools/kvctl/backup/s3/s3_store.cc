@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "absl/functional/function_ref.h"
+#include "common/backoff.h"
 #include "common/status_macros.h"
 #include "fmt/format.h"
 #include "tools/kvctl/backup/file_names.h"
@@ -18,7 +19,8 @@ namespace quorate::kvctl {
 namespace {
 
 constexpr int kS3AttemptsMax = 8;
-constexpr std::chrono::milliseconds kS3BackoffFirst(200);
+constexpr Backoff kS3Backoff{.first = std::chrono::milliseconds(200),
+                             .max = std::chrono::seconds(30)};
 constexpr size_t kListedEntriesMax = 5'000'000;
 constexpr size_t kDeletesAtOnceMax = 1000;
 
@@ -220,7 +222,7 @@ class S3Store final : public FileStore {
                                                       : absl::Status(answer.status.code(), message);
       }
       deadline = std::min(deadline, answer.moved_at + settings_.timeout);
-      const auto next = std::chrono::steady_clock::now() + kS3BackoffFirst * (1 << (attempt - 1));
+      const auto next = std::chrono::steady_clock::now() + kS3Backoff.Delay(attempt - 1);
       if (attempt == kS3AttemptsMax || next >= deadline) {
         // Some servers report a full disk as an internal error.
         return absl::UnavailableError(fmt::format(
