@@ -12,7 +12,7 @@
 
 #include "kv/v1/admin.pb.h"
 #include "server/cluster/membership.h"
-#include "server/transactions/partition_client.h"
+#include "server/service/forwarding/partition_client.h"
 
 namespace quorate {
 

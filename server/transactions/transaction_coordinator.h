@@ -7,9 +7,9 @@
 
 #include "common/random.h"
 #include "server/runtime/metrics.h"
+#include "server/service/forwarding/partition_client.h"
 #include "server/service/transaction_plan.h"
 #include "server/transactions/finished_attempts.h"
-#include "server/transactions/partition_client.h"
 #include "server/transactions/transaction_queue.h"
 
 namespace quorate {

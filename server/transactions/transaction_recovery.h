@@ -10,7 +10,7 @@
 
 #include "internal/v1/peer.pb.h"
 #include "server/runtime/metrics.h"
-#include "server/transactions/partition_client.h"
+#include "server/service/forwarding/partition_client.h"
 
 namespace quorate {
 

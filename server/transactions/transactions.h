@@ -6,8 +6,8 @@
 #include <utility>
 #include <vector>
 
+#include "server/service/forwarding/partition_client.h"
 #include "server/transactions/keyspace_eraser.h"
-#include "server/transactions/partition_client.h"
 #include "server/transactions/transaction_coordinator.h"
 #include "server/transactions/transaction_recovery.h"
 

@@ -2,7 +2,7 @@
 #define SERVER_JOBS_BACKUP_RECORD_LOADS_H_
 
 #include "kv/v1/admin.pb.h"
-#include "server/transactions/partition_client.h"
+#include "server/service/forwarding/partition_client.h"
 
 namespace quorate {
 

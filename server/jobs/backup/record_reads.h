@@ -5,8 +5,8 @@
 
 #include "kv/v1/admin.pb.h"
 #include "server/quorum/coordinator.h"
+#include "server/service/forwarding/partition_client.h"
 #include "server/storage/data_store.h"
-#include "server/transactions/partition_client.h"
 
 namespace quorate {
 

@@ -5,7 +5,7 @@
 #include <utility>
 #include <vector>
 
-#include "server/transactions/partition_client.h"
+#include "server/service/forwarding/partition_client.h"
 
 namespace quorate {
 

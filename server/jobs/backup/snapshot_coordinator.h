@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "server/transactions/partition_client.h"
+#include "server/service/forwarding/partition_client.h"
 
 namespace quorate {
 

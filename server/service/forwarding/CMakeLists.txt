@@ -1,6 +1,6 @@
 quorate_library(quorate_forwarding
   SOURCES forwarding_service.cc leader_search.cc forwarded_batch.cc forwarded_call.cc forwarding_context.cc
-          request_exchange.cc forwarding_client.cc
+          request_exchange.cc forwarding_client.cc partition_client.cc
   DEPENDS quorate_service)
 
 quorate_test(forwarding_test ONE_THREAD

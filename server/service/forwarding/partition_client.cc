@@ -1,4 +1,4 @@
-#include "server/transactions/partition_client.h"
+#include "server/service/forwarding/partition_client.h"
 
 #include <utility>
 
