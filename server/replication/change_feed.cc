@@ -21,15 +21,6 @@ size_t BytesOfRow(const internal::v1::ChangeRow& row) {
 
 }  // namespace
 
-FeedHead FeedHeadOf(ReplicaId replica, const internal::v1::ReplicaMeta& meta) {
-  return {.replica = replica,
-          .era = meta.era(),
-          .stamp = meta.last_stamp(),
-          .history_after =
-              meta.has_history() ? std::optional(meta.history().after_stamp()) : std::nullopt,
-          .fenced = meta.fenced_era() != 0 && meta.fenced_era() == meta.era()};
-}
-
 void ChangeFeed::Want(GroupId group) {
   const MutexLock lock(&mutex_);
   partitions_.try_emplace(group);

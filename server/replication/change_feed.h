@@ -27,7 +27,6 @@ struct FeedHead {
   std::optional<uint64_t> history_after{};
   bool fenced = false;  // new partitions may have later writes
 };
-[[nodiscard]] FeedHead FeedHeadOf(ReplicaId replica, const internal::v1::ReplicaMeta& meta);
 
 // Buffers the recent changes of watched partitions in memory, so that the apply loop never waits
 // for a watcher. All watchers of a partition share its rows. The oldest are dropped when it is

@@ -7,6 +7,7 @@
 #include "absl/container/flat_hash_set.h"
 #include "common/status_macros.h"
 #include "fmt/format.h"
+#include "proto/condition.h"
 #include "proto/error_detail.h"
 #include "server/cluster/state/keyspace_policy.h"
 #include "server/service/key_operation.h"
@@ -40,7 +41,7 @@ absl::Status CheckOne(const BatchOperation& operation, bool atomic) {
   if (operation.has_check() && !atomic) {
     return InvalidField("condition", "has no effect in a batch that is not atomic");
   }
-  if (operation.has_check() && condition.test_case() == kv::v1::Condition::TEST_NOT_SET) {
+  if (operation.has_check() && !IsConditionSet(condition)) {
     return InvalidField("condition", "is needed in a check");
   }
   return absl::OkStatus();

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "fmt/format.h"
+#include "proto/condition.h"
 #include "proto/error_detail.h"
 #include "server/cluster/state/cluster_state.h"
 #include "server/cluster/state/keyspace_policy.h"
@@ -152,7 +153,7 @@ void NodeKeyValueService::WriteByQuorum(const Admitted& admitted, const Request&
     reply(std::move(status));
     return;
   }
-  if (request.condition().test_case() != kv::v1::Condition::TEST_NOT_SET) {
+  if (IsConditionSet(request.condition())) {
     reply(NeedsRaft(*admitted.keyspace, "conditions"));
     return;
   }

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "common/step_pump.h"
+#include "proto/condition.h"
 #include "proto/error_detail.h"
 #include "proto/result_status.h"
 #include "server/service/batch_plan.h"
@@ -21,7 +22,7 @@ using kv::v1::BatchResult;
 
 bool IsConditional(const BatchOperation& operation) {
   return operation.has_increment() || operation.has_touch() ||
-         ConditionOf(operation).test_case() != kv::v1::Condition::TEST_NOT_SET;
+         IsConditionSet(ConditionOf(operation));
 }
 
 BatchResult ResultOf(absl::StatusOr<QuorumRead> read, NodeId self, uint64_t keyspace_id,

@@ -15,7 +15,6 @@ uint64_t LogSizes::Run::Share(uint64_t entries) const {
 }
 
 void LogSizes::Append(raft::LogIndex index, uint64_t bytes) {
-  total_ += bytes;
   const uint64_t end_offset = (runs_.empty() ? 0 : runs_.back().end_offset) + bytes;
   if (runs_.empty() || runs_.back().bytes + bytes > kRunBytes) {
     runs_.push_back({.first = index, .last = index, .bytes = bytes, .end_offset = end_offset});
@@ -28,7 +27,6 @@ void LogSizes::Append(raft::LogIndex index, uint64_t bytes) {
 
 void LogSizes::CutFrom(raft::LogIndex first) {
   while (!runs_.empty() && runs_.back().first >= first) {
-    total_ -= runs_.back().bytes;
     runs_.pop_back();
   }
   if (runs_.empty() || runs_.back().last < first) {
@@ -39,12 +37,10 @@ void LogSizes::CutFrom(raft::LogIndex first) {
   run.last = first.Previous();
   run.bytes -= gone;
   run.end_offset -= gone;
-  total_ -= gone;
 }
 
 void LogSizes::DropTo(raft::LogIndex last) {
   while (!runs_.empty() && runs_.front().last <= last) {
-    total_ -= runs_.front().bytes;
     runs_.pop_front();
   }
   if (runs_.empty() || runs_.front().first > last) {
@@ -54,13 +50,9 @@ void LogSizes::DropTo(raft::LogIndex last) {
   const uint64_t gone = run.Share(last.value() - run.first.value() + 1);
   run.first = last.Next();
   run.bytes -= gone;
-  total_ -= gone;
 }
 
-void LogSizes::Clear() {
-  runs_.clear();
-  total_ = 0;
-}
+void LogSizes::Clear() { runs_.clear(); }
 
 raft::LogIndex LogSizes::LastThatFits(raft::LogIndex first, uint64_t bytes) const {
   auto run =

@@ -20,7 +20,10 @@ class LogSizes {
   void DropTo(raft::LogIndex last);
   void Clear();
 
-  [[nodiscard]] uint64_t total() const { return total_; }
+  [[nodiscard]] uint64_t total() const {
+    return runs_.empty() ? 0
+                         : runs_.back().end_offset - runs_.front().end_offset + runs_.front().bytes;
+  }
   [[nodiscard]] uint64_t BytesAfter(raft::LogIndex index) const;
   // Returns the index to truncate up to in order to keep about `bytes`, or zero.
   [[nodiscard]] raft::LogIndex LastBefore(uint64_t bytes) const;
@@ -41,7 +44,6 @@ class LogSizes {
   };
 
   std::deque<Run> runs_;  // ascending
-  uint64_t total_ = 0;
 };
 
 }  // namespace quorate

@@ -51,6 +51,16 @@ void SetPosition(const ReplicaState& replica, absl::StatusOr<WriteAnswer>& answe
   answer->partition_version = replica.LastVersion();
 }
 
+FeedHead FeedHeadOf(const ReplicaState& replica) {
+  const internal::v1::ReplicaMeta& meta = replica.meta();
+  return {.replica = replica.replica(),
+          .era = meta.era(),
+          .stamp = meta.last_stamp(),
+          .history_after =
+              meta.has_history() ? std::optional(meta.history().after_stamp()) : std::nullopt,
+          .fenced = replica.IsFenced()};
+}
+
 // Watches go on reading a fenced replica. A get without a key only proves how far it has applied.
 bool IsClosedTo(const ReplicaState& replica, const ReadRequest& read) {
   const bool watches = read.page() != nullptr ? read.page()->query.for_watch
@@ -156,7 +166,7 @@ void Applier::Turn(std::vector<ApplyWork> work, raft::LogIndex prefetched) {
     ChangeFeed::Update* const update = BeginFeedUpdate(*share.replica);
     ApplyEntries(share, prefetched, update);
     if (update != nullptr) {
-      update->head = FeedHeadOf(share.replica->replica(), share.replica->meta());
+      update->head = FeedHeadOf(*share.replica);
     }
     // Only a command's last chunk advances the group time.
     if (share.time_runs_from && !share.replica->IndexBeforeChunks()) {

@@ -22,7 +22,7 @@ constexpr size_t kJoinSpareBytes = size_t{64} << 10;
 
 std::shared_ptr<const std::string> EncodeChunk(CommandChunk chunk) {
   Command command;
-  command.set_format(1);
+  command.set_format(kCommandFormat);
   command.set_feature_level(kChunksFrom);
   *command.mutable_chunk() = std::move(chunk);
   return std::make_shared<const std::string>(command.SerializeAsString());

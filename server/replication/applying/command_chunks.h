@@ -13,6 +13,9 @@
 
 namespace quorate {
 
+// The format of the commands that this version writes, whole or in chunks.
+inline constexpr uint32_t kCommandFormat = 1;
+
 // A large command is logged as consecutive entries, so that no thread, link or disk that groups
 // share is busy with it for long (docs/decisions/0036-large-writes-go-in-chunks.md).
 using Payloads = std::vector<std::shared_ptr<const std::string>>;

@@ -3,14 +3,15 @@
 
 #include <algorithm>
 
+#include "proto/condition.h"
+
 namespace quorate {
 namespace {
 
 // `write` is a Command or a BatchStep.
 template <class Write>
 void AddKeyOfWrite(const Write& write, bool with_plain_puts, CommandKeys* keys) {
-  if (write.has_put() &&
-      (with_plain_puts || write.put().condition().test_case() != kv::v1::Condition::TEST_NOT_SET)) {
+  if (write.has_put() && (with_plain_puts || IsConditionSet(write.put().condition()))) {
     keys->push_back(write.put().key());
   } else if (write.has_delete_()) {
     keys->push_back(write.delete_().key());

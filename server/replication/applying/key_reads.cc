@@ -12,10 +12,6 @@
 namespace quorate {
 namespace {
 
-const Refusal kTooManyReads{.reason = kv::v1::REASON_QUEUE_FULL,
-                            .message = "too many reads wait for the disk of this node",
-                            .retry_delay_ms = 50};
-
 // One request, with the state of its replica at the moment of the read.
 class KeyRead {
  public:
@@ -149,7 +145,7 @@ void KeyReads::Serve(ApplyWork& work, std::shared_ptr<ReadRequest>* read) {
   }
   const ReaderPool::Queue queue = context_->QueueOf(ReaderPool::Kind::kGets, work.replica->group());
   if (!context_->readers->HasRoom(queue)) {
-    (*read)->Refuse(kTooManyReads);
+    (*read)->Refuse(TooManyReads(/*retry_delay_ms=*/50));
     return;
   }
   context_->metrics.reads_from_disk.Add();

@@ -11,6 +11,7 @@
 
 #include "absl/status/statusor.h"
 #include "internal/v1/command.pb.h"
+#include "proto/condition.h"
 #include "server/replication/applying/replica_data.h"
 #include "server/storage/version.h"
 
@@ -52,9 +53,8 @@ class KeyWrites {
   // Returns the longest current value that the command needs to see, or nullopt if it needs no
   // read. That is so for unconditional puts, by far the most common case.
   [[nodiscard]] static std::optional<size_t> BytesNeeded(const internal::v1::PutCommand& put) {
-    return put.condition().test_case() == kv::v1::Condition::TEST_NOT_SET
-               ? std::nullopt
-               : std::optional(BytesToCheck(put.condition()));
+    return IsConditionSet(put.condition()) ? std::optional(BytesToCheck(put.condition()))
+                                           : std::nullopt;
   }
   [[nodiscard]] static size_t BytesNeeded(const internal::v1::DeleteCommand& command) {
     return BytesToCheck(command.condition());

@@ -54,12 +54,14 @@ absl::Status CheckKnown(const Command& command, uint32_t feature_level) {
   return absl::OkStatus();
 }
 
-// The last due time that a command at this age hides.
-uint64_t HiddenThrough(const Command& command, uint64_t age_us) {
+// Returns the last due time that is hidden from a command at this age.
+uint64_t HiddenThrough(const internal::v1::ReplicaMeta& meta, const Command& command,
+                       uint64_t age_us) {
   if (command.feature_level() < kOverdueHiddenFrom) {
-    return 0;
+    return meta.expired_through_us();
   }
-  return command.has_expire() ? age_us : age_us - std::min(age_us, ExpiryIndex::kOverdueMaxUs);
+  const uint64_t grace_us = command.has_expire() ? 0 : std::min(age_us, ExpiryIndex::kOverdueMaxUs);
+  return std::max(meta.expired_through_us(), age_us - grace_us);
 }
 
 uint64_t ProposedStamp(const Command& command) {
@@ -133,8 +135,7 @@ const Command* ReplicaState::Decode(const raft::Entry& entry, const Command* kno
 
 bool ReplicaState::FindsOverdue(const Command& command) const {
   return HasExpired(meta_.next_due_us(),
-                    std::max(meta_.expired_through_us(),
-                             HiddenThrough(command, meta_.age_us() + command.elapsed_us())));
+                    HiddenThrough(meta_, command, meta_.age_us() + command.elapsed_us()));
 }
 
 absl::StatusOr<ReplicaState::Outcome> ReplicaState::Apply(const raft::Entry& entry,
@@ -209,8 +210,7 @@ absl::StatusOr<ReplicaState::Outcome> ReplicaState::ApplyCommand(const Command& 
   if (IsClosed()) {
     return ApplyWhileClosed(command, index, data);
   }
-  const uint64_t through_us =
-      std::max(meta_.expired_through_us(), HiddenThrough(command, data.age_us));
+  const uint64_t through_us = HiddenThrough(meta_, command, data.age_us);
   if (transactions_.HasLocks()) {
     ASSIGN_OR_RETURN(auto stopped, MeetLocks(command, through_us, data));
     if (std::optional<Outcome>& outcome = stopped) {

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include "common/check.h"
 #include "fmt/format.h"
+#include "proto/condition.h"
 #include "proto/error_detail.h"
 #include "server/replication/applying/command_chunks.h"
 #include "server/replication/applying/command_keys.h"
@@ -12,14 +13,12 @@
 namespace quorate {
 namespace {
 
-constexpr uint32_t kCommandFormat = 1;
 constexpr size_t kTimesBytesMax = 22;  // tag and varint of each
 // Limits the writes that share an entry. A larger entry would save little more.
 constexpr size_t kSharedEntryBytesMax = size_t{32} << 10;
 
 bool IsPlainPut(const internal::v1::Command& command) {
-  return command.has_put() &&
-         command.put().condition().test_case() == kv::v1::Condition::TEST_NOT_SET;
+  return command.has_put() && !IsConditionSet(command.put().condition());
 }
 
 // Appends a number in protobuf's wire form. A message is the merge of its concatenated parts, so
@@ -56,6 +55,12 @@ Refusal ClosedForCutover() {
   return {
       .reason = kv::v1::REASON_NO_LEADER,
       .message = "the keyspace is switching to new partitions; `kvctl tasks` shows if it is stuck"};
+}
+
+Refusal TooManyReads(uint32_t retry_delay_ms) {
+  return {.reason = kv::v1::REASON_QUEUE_FULL,
+          .message = "too many reads wait for the disk of this node",
+          .retry_delay_ms = retry_delay_ms};
 }
 
 absl::Status RequestIdExpired() {

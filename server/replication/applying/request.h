@@ -38,6 +38,7 @@ struct Refusal {
 [[nodiscard]] Refusal Quarantined(std::string_view fault);
 // Returns the refusal of a replica that is fenced or unopened. All clients retry its reason.
 [[nodiscard]] Refusal ClosedForCutover();
+[[nodiscard]] Refusal TooManyReads(uint32_t retry_delay_ms);
 
 // The answer to a write whose request id may have left the deduplication table.
 [[nodiscard]] absl::Status RequestIdExpired();

@@ -10,6 +10,7 @@
 #include <string_view>
 
 #include "absl/functional/function_ref.h"
+#include "proto/condition.h"
 #include "server/replication/applying/command_keys.h"
 #include "server/replication/applying/replica_state.h"
 #include "server/replication/applying/request.h"
@@ -21,7 +22,7 @@ namespace quorate {
 inline constexpr size_t kSmallRewriteBytes = 1024;
 
 [[nodiscard]] inline bool MayRenewLock(const internal::v1::Command& command) {
-  return command.touch().condition().test_case() != kv::v1::Condition::TEST_NOT_SET;
+  return IsConditionSet(command.touch().condition());
 }
 
 using SizeOfValue = absl::FunctionRef<size_t(std::string_view key)>;

@@ -1,5 +1,6 @@
 // The methods of Group that keep its writes and its log within the disk's space.
 #include <algorithm>
+#include <utility>
 
 #include "server/replication/applying/command_chunks.h"
 #include "server/replication/applying/command_keys.h"
@@ -27,36 +28,35 @@ constexpr uint64_t kLaggingLogFactor = 4;
 constexpr size_t kRenewedBytesMax = size_t{64} << 10;
 
 // Rewrites must leave room for deletes, and most of them also for the renewal of small locks.
-Use UseOf(const WriteRequest& write) {
+std::pair<Use, DiskNeed> ClassifyWrite(const WriteRequest& write, const ReplicaSpec& spec) {
   const internal::v1::Command& command = write.command();
+  const size_t rewritten = write.rewritten_bytes.value_or(0);
+  const bool stores = StoresValue(command);
+  const bool renews = MayRenewLock(command);
   const bool touches =
       command.has_touch() ||
       std::ranges::any_of(command.batch().steps(), &internal::v1::BatchStep::has_touch);
-  if (write.rewritten_bytes > kSmallRewriteBytes || (touches && !MayRenewLock(command))) {
-    return Use::kValue;
+  DiskNeed need{.bytes = write.bytes() + rewritten};
+  if (!stores && !touches && rewritten == 0) {
+    return {Use::kDeletion, need};
   }
-  if (!StoresValue(command)) {
-    return touches || write.rewritten_bytes > 0 ? Use::kRenewal : Use::kDeletion;
+  if (rewritten <= kSmallRewriteBytes && (renews || !touches)) {
+    if (!stores) {
+      need.touches = TouchRoom::kRenewalsOnly;
+      return {Use::kRenewal, need};
+    }
+    if (command.has_load() || command.has_copy() || command.merges().loaded() != 0) {
+      need.stops_at = DiskLevel::kLow;
+      return {Use::kCopy, need};
+    }
   }
-  return command.has_load() || command.has_copy() || command.merges().loaded() != 0 ? Use::kCopy
-                                                                                    : Use::kValue;
-}
-
-// Coordinators refuse new values. What still reaches an owner repairs it, or ends an atomic read.
-DiskNeed NeedOf(const WriteRequest& write, Use use, const ReplicaSpec& spec) {
-  DiskNeed need{.bytes = write.bytes() + write.rewritten_bytes.value_or(0)};
-  const size_t touched_max = MayRenewLock(write.command()) ? kRenewedBytesMax : kSmallRewriteBytes;
-  if (use == Use::kCopy) {
-    need.stops_at = DiskLevel::kLow;
-  } else if (use == Use::kRenewal) {
-    need.touches = TouchRoom::kRenewalsOnly;
-  } else if (use == Use::kValue && !StoresValue(write.command()) &&
-             write.rewritten_bytes <= touched_max) {
+  // Coordinators refuse new values. What still reaches an owner repairs it, or ends an atomic read.
+  if (!stores && rewritten <= (renews ? kRenewedBytesMax : kSmallRewriteBytes)) {
     need.touches = TouchRoom::kAny;
-  } else if (use == Use::kValue && (!spec.owner || IsPermanent(spec.self))) {
+  } else if (!spec.owner || IsPermanent(spec.self)) {
     need.stops_at = DiskLevel::kFull;
   }
-  return need;
+  return {Use::kValue, need};
 }
 
 // Returns the bytes per second at which full replicas can report a lack of room in time.
@@ -199,8 +199,7 @@ std::optional<Refusal> Group::TakeSpace(const WriteRequest& write) const {
       command.has_forget()) {
     return std::nullopt;
   }
-  const Use use = UseOf(write);
-  const DiskNeed need = NeedOf(write, use, spec_);
+  const auto [use, need] = ClassifyWrite(write, spec_);
   if (auto refusal = impaired_->empty() ? std::nullopt : WhyNoMajorityFor(need)) {
     return refusal;
   }

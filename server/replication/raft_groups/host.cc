@@ -38,11 +38,12 @@ class ReplicaHostImpl final : public ReplicaHost {
             .ended =
                 [this](const SnapshotRoute& route, std::optional<raft::LogIndex> index,
                        std::shared_ptr<void> log_hold) {
-                  WorkerOf(route.group)->EnqueueSnapshotSent(route, index, std::move(log_hold));
+                  replicas_->WorkerOf(route.group)
+                      ->EnqueueSnapshotSent(route, index, std::move(log_hold));
                 },
             .arrived =
                 [this](ArrivedSnapshot arrived) {
-                  WorkerOf(arrived.route.group)->EnqueueSnapshot(std::move(arrived));
+                  replicas_->WorkerOf(arrived.route.group)->EnqueueSnapshot(std::move(arrived));
                 }});
     context_->snapshots = snapshots_.get();
     for (size_t i = 0; i < runtime.workers.size(); ++i) {
@@ -68,7 +69,7 @@ class ReplicaHostImpl final : public ReplicaHost {
   void HandOverLeadership(absl::AnyInvocable<void()> done) override;
   void TransferLeadership(GroupId group, NodeId node, CallOptions options,
                           absl::AnyInvocable<void(absl::Status)> done) override {
-    WorkerOf(group)->Enqueue(
+    replicas_->WorkerOf(group)->Enqueue(
         std::make_shared<TransferRequest>(group, node, options, std::move(done)));
   }
   void Stop() override;
@@ -150,9 +151,6 @@ class ReplicaHostImpl final : public ReplicaHost {
   }
 
  private:
-  [[nodiscard]] const std::shared_ptr<Worker>& WorkerOf(GroupId group) const {
-    return workers_[group.value() % workers_.size()];
-  }
   void Enqueue(std::shared_ptr<ReadRequest> request);
   void Wake(const std::vector<QuietGroup>& groups, Worker::WakeCall call);
 
@@ -227,7 +225,7 @@ void ReplicaHostImpl::StepRaft(NodeId from_node, std::vector<internal::v1::RaftM
                  {{"from", from_node.value()}, {"error", std::string(decoded.status().message())}});
       continue;
     }
-    Share& share = shares[decoded->group.value() % workers_.size()];
+    Share& share = shares[replicas_->WorkerIndexOf(decoded->group)];
     share.messages.push_back(*std::move(decoded));
     share.bytes += bytes;
   }
@@ -240,7 +238,8 @@ void ReplicaHostImpl::StepRaft(NodeId from_node, std::vector<internal::v1::RaftM
 
 void ReplicaHostImpl::StepSnapshot(NodeId from_node, internal::v1::SnapshotMessage message) {
   if (message.has_offer()) {
-    WorkerOf(GroupId(message.group_id()))->EnqueueSnapshotOffer(from_node, std::move(message));
+    replicas_->WorkerOf(GroupId(message.group_id()))
+        ->EnqueueSnapshotOffer(from_node, std::move(message));
   } else {
     snapshots_->OnMessage(from_node, std::move(message));
   }
@@ -273,7 +272,7 @@ void ReplicaHostImpl::Write(GroupId group, internal::v1::Command command, CallOp
                      .retry_delay_ms = 20});
     return;
   }
-  WorkerOf(group)->Enqueue(std::move(request));
+  replicas_->WorkerOf(group)->Enqueue(std::move(request));
 }
 
 void ReplicaHostImpl::ProposeCluster(internal::v1::ClusterCommand command, MonotonicTime deadline,
@@ -321,7 +320,7 @@ void ReplicaHostImpl::Digest(GroupId group, CallOptions options, Callback<Digest
 
 void ReplicaHostImpl::Enqueue(std::shared_ptr<ReadRequest> request) {
   request->stages.Mark(RequestStage::kHandedOver, context_->Now());
-  WorkerOf(request->group())->Enqueue(std::move(request));
+  replicas_->WorkerOf(request->group())->Enqueue(std::move(request));
 }
 
 // ---- Quiet groups.
@@ -347,7 +346,7 @@ std::vector<QuietGroup> ReplicaHostImpl::NotLedFor(NodeId node,
 void ReplicaHostImpl::Wake(const std::vector<QuietGroup>& groups, Worker::WakeCall call) {
   std::vector<std::vector<QuietGroup>> shares(workers_.size());
   for (const QuietGroup& group : groups) {
-    shares[group.group.value() % workers_.size()].push_back(group);
+    shares[replicas_->WorkerIndexOf(group.group)].push_back(group);
   }
   for (size_t i = 0; i < shares.size(); ++i) {
     if (!shares[i].empty()) {

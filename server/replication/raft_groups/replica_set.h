@@ -28,6 +28,13 @@ class ReplicaSet : public std::enable_shared_from_this<ReplicaSet> {
   // No replica starts after this.
   void Stop();
 
+  [[nodiscard]] size_t WorkerIndexOf(GroupId group) const {
+    return group.value() % workers_.size();
+  }
+  [[nodiscard]] const std::shared_ptr<Worker>& WorkerOf(GroupId group) const {
+    return workers_[WorkerIndexOf(group)];
+  }
+
  private:
   // A replica that is wanted, or being removed.
   struct Entry {
@@ -37,9 +44,6 @@ class ReplicaSet : public std::enable_shared_from_this<ReplicaSet> {
     std::optional<ReplicaSpec> successor;
   };
 
-  [[nodiscard]] const std::shared_ptr<Worker>& WorkerOf(GroupId group) const {
-    return workers_[group.value() % workers_.size()];
-  }
   void PostInOrder(const ReplicaSpec& spec, Task task) const;
   void BeginReplica(const ReplicaSpec& spec);
   void RetryTakeOverLater(const ReplicaSpec& spec);

@@ -408,9 +408,7 @@ void Worker::Take(std::shared_ptr<WriteRequest>& request) {
     MeasureRewrite(context_.get(), replica, request,
                    [self = shared_from_this(), request] { self->Enqueue(request); });
   } else {
-    request->Refuse({.reason = kv::v1::REASON_QUEUE_FULL,
-                     .message = "too many reads wait for the disk",
-                     .retry_delay_ms = 20});
+    request->Refuse(TooManyReads(/*retry_delay_ms=*/20));
   }
 }
 
