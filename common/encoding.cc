@@ -1,10 +1,33 @@
 #include "common/encoding.h"
 
+#include <charconv>
 #include <cstdint>
 
 #include "absl/strings/escaping.h"
+#include "fmt/format.h"
 
 namespace quorate {
+
+std::string ToHex(std::string_view bytes) {
+  return absl::BytesToHexString(absl::string_view(bytes.data(), bytes.size()));
+}
+
+absl::StatusOr<std::string> FromHex(std::string_view text) {
+  std::string bytes;
+  if (text.size() % 2 != 0) {
+    return absl::InvalidArgumentError("hexadecimal text has an odd number of digits");
+  }
+  for (size_t i = 0; i < text.size(); i += 2) {
+    uint8_t byte = 0;
+    const char* const digits = text.data() + i;
+    if (const char* end = std::from_chars(digits, digits + 2, byte, 16).ptr; end != digits + 2) {
+      return absl::InvalidArgumentError(
+          fmt::format("not hexadecimal at character {}", end - text.data() + 1));
+    }
+    bytes += static_cast<char>(byte);
+  }
+  return bytes;
+}
 
 std::string ToBase64(std::string_view bytes) {
   return absl::Base64Escape(absl::string_view(bytes.data(), bytes.size()));

@@ -1,4 +1,4 @@
-// Base64 (RFC 4648, section 4) and UTF-8 validation (RFC 3629, section 4).
+// Hexadecimal, Base64 (RFC 4648, section 4) and UTF-8 validation (RFC 3629, section 4).
 #ifndef COMMON_ENCODING_H_
 #define COMMON_ENCODING_H_
 
@@ -8,6 +8,11 @@
 #include "absl/status/statusor.h"
 
 namespace quorate {
+
+// Returns lowercase digits.
+std::string ToHex(std::string_view bytes);
+// Accepts pairs of digits in either case. Anything else is INVALID_ARGUMENT.
+absl::StatusOr<std::string> FromHex(std::string_view text);
 
 std::string ToBase64(std::string_view bytes);
 // Accepts only text that ToBase64 can produce. Anything else is INVALID_ARGUMENT.

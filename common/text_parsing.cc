@@ -6,6 +6,8 @@
 #include <cmath>
 #include <limits>
 
+#include "common/api_limits.h"
+#include "common/encoding.h"
 #include "fmt/format.h"
 
 namespace quorate {
@@ -146,6 +148,22 @@ std::optional<double> ParseMilliseconds(std::string_view text) {
     unit_before = unit;
   } while (!text.empty());
   return sum;
+}
+
+std::optional<ParsedRequestId> ParseRequestIdText(std::string_view text) {
+  const auto parse = [](std::string_view digits, uint64_t& number) {
+    const auto parsed = std::from_chars(digits.data(), digits.data() + digits.size(), number);
+    return parsed.ec == std::errc() && parsed.ptr == digits.data() + digits.size();
+  };
+  const size_t first = text.find('-');
+  const size_t last = text.rfind('-');
+  ParsedRequestId id{.client_id = FromHex(text.substr(0, first)).value_or("")};
+  if (first == last || id.client_id.size() != kClientIdBytes ||
+      !parse(text.substr(first + 1, last - first - 1), id.sequence) ||
+      !parse(text.substr(last + 1), id.cluster_time_us)) {
+    return std::nullopt;
+  }
+  return id;
 }
 
 std::string_view TrimBlanks(std::string_view text) {

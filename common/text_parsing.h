@@ -1,4 +1,4 @@
-// Pure parsers for the sizes, durations and names that users type, shared by kvd and kvctl.
+// Pure parsers for the sizes, durations, ids and names that users type, for nodes and clients.
 #ifndef COMMON_TEXT_PARSING_H_
 #define COMMON_TEXT_PARSING_H_
 
@@ -23,6 +23,14 @@ absl::StatusOr<uint64_t> ParseSize(std::string_view text);
 // Parses a duration such as "1h30m" or "1.5 seconds". Units are required, range from ns to w, and
 // must appear in descending order.
 [[nodiscard]] std::optional<double> ParseMilliseconds(std::string_view text);
+
+struct ParsedRequestId {
+  std::string client_id;  // kClientIdBytes long
+  uint64_t sequence = 0;
+  uint64_t cluster_time_us = 0;
+};
+// Parses a hexadecimal client id and two decimal numbers, joined by "-".
+[[nodiscard]] std::optional<ParsedRequestId> ParseRequestIdText(std::string_view text);
 
 // Removes spaces and tabs from both ends.
 [[nodiscard]] std::string_view TrimBlanks(std::string_view text);

@@ -40,5 +40,17 @@ TEST(TypedTextTest, OnlyWhatIsNearIsSuggested) {
   EXPECT_EQ(NearestWord("x", known), "");
 }
 
+TEST(RequestIdTextTest, NeedsAClientIdAndTwoNumbers) {
+  const std::string hex = std::string(16, 'a') + std::string(16, 'A');
+  const auto id = ParseRequestIdText(hex + "-7-18446744073709551615").value_or(ParsedRequestId());
+  EXPECT_EQ(id.client_id, std::string(16, '\xaa'));
+  EXPECT_EQ(id.sequence, 7U);
+  EXPECT_EQ(id.cluster_time_us, UINT64_MAX);
+  for (const char* rest :
+       {"", "-1", "-1-", "--1", "-1-2-3", "-+1-2", "a-1-2", "aa-1-2", "-1-18446744073709551616"}) {
+    EXPECT_FALSE(ParseRequestIdText(hex + rest)) << rest;
+  }
+}
+
 }  // namespace
 }  // namespace quorate

@@ -1,6 +1,5 @@
 #include "proto/json_lines.h"
 
-#include <charconv>
 #include <cmath>
 #include <cstdint>
 #include <limits>
@@ -113,15 +112,10 @@ absl::Status TakeCondition(Json& json, kv::v1::Condition* condition) {
     condition->set_if_value(std::move(value));
   }
   if (const auto version = json.find("if_version"); version != json.end()) {
-    const std::string hex = version->is_string() ? version->get<std::string>() : "";
-    if (hex.size() != 2 * kVersionBytes ||
-        hex.find_first_not_of("0123456789abcdefABCDEF") != std::string::npos) {
+    condition->set_if_version(
+        FromHex(version->is_string() ? version->get<std::string>() : "").value_or(""));
+    if (condition->if_version().size() != kVersionBytes) {
       return Invalid(R"("if_version" is not 32 hexadecimal digits)");
-    }
-    for (size_t i = 0; i < hex.size(); i += 2) {
-      uint8_t byte = 0;
-      std::from_chars(hex.data() + i, hex.data() + i + 2, byte, 16);
-      condition->mutable_if_version()->push_back(static_cast<char>(byte));
     }
   }
   return absl::OkStatus();

@@ -1,7 +1,9 @@
 #include "quorate/result.h"
 
-#include <charconv>
+#include <algorithm>
 
+#include "common/encoding.h"
+#include "common/text_parsing.h"
 #include "fmt/format.h"
 #include "proto/error_detail.h"
 
@@ -9,31 +11,7 @@ namespace quorate::client {
 namespace {
 
 std::string Hex(const std::array<uint8_t, 16>& bytes) {
-  std::string hex;
-  for (const uint8_t byte : bytes) {
-    hex += fmt::format("{:02x}", byte);
-  }
-  return hex;
-}
-
-std::optional<std::array<uint8_t, 16>> Unhex(std::string_view hex) {
-  std::array<uint8_t, 16> bytes{};
-  if (hex.size() != 2 * bytes.size()) {
-    return std::nullopt;
-  }
-  for (size_t i = 0; i < bytes.size(); ++i) {
-    const char* first = hex.data() + 2 * i;
-    const auto parsed = std::from_chars(first, first + 2, bytes[i], 16);
-    if (parsed.ec != std::errc() || parsed.ptr != first + 2) {
-      return std::nullopt;
-    }
-  }
-  return bytes;
-}
-
-bool ParseNumber(std::string_view text, uint64_t* number) {
-  const auto parsed = std::from_chars(text.data(), text.data() + text.size(), *number);
-  return parsed.ec == std::errc() && parsed.ptr == text.data() + text.size();
+  return ToHex(std::string(bytes.begin(), bytes.end()));
 }
 
 }  // namespace
@@ -43,8 +21,13 @@ ExactReason Result::exact_reason() const { return static_cast<ExactReason>(Reaso
 std::string Version::ToHex() const { return Hex(bytes); }
 
 std::optional<Version> Version::FromHex(std::string_view hex) {
-  const auto bytes = Unhex(hex);
-  return bytes ? std::optional(Version{.bytes = *bytes}) : std::nullopt;
+  const std::string decoded = quorate::FromHex(hex).value_or("");
+  Version version;
+  if (decoded.size() != version.bytes.size()) {
+    return std::nullopt;
+  }
+  std::ranges::copy(decoded, version.bytes.begin());
+  return version;
 }
 
 std::string RequestId::ToString() const {
@@ -52,18 +35,12 @@ std::string RequestId::ToString() const {
 }
 
 std::optional<RequestId> RequestId::Parse(std::string_view text) {
-  const size_t first = text.find('-');
-  const size_t second = text.find('-', first == text.npos ? first : first + 1);
-  if (first == text.npos || second == text.npos) {
+  const auto parsed = ParseRequestIdText(text);
+  if (!parsed) {
     return std::nullopt;
   }
-  RequestId id;
-  const auto client_id = Unhex(text.substr(0, first));
-  if (!client_id || !ParseNumber(text.substr(first + 1, second - first - 1), &id.sequence) ||
-      !ParseNumber(text.substr(second + 1), &id.cluster_time_us)) {
-    return std::nullopt;
-  }
-  id.client_id = *client_id;
+  RequestId id{.sequence = parsed->sequence, .cluster_time_us = parsed->cluster_time_us};
+  std::ranges::copy(parsed->client_id, id.client_id.begin());
   return id;
 }
 

@@ -4,6 +4,7 @@
 #include <chrono>
 #include <utility>
 
+#include "common/encoding.h"
 #include "server/storage/data_store.h"
 #include "server/storage/envelope.h"
 #include "server/storage/key_format.h"
@@ -14,11 +15,7 @@ namespace {
 
 // Keys are user's bytes: shown in hex, and not whole.
 std::string ShowKey(std::string_view key) {
-  std::string hex;
-  for (const char byte : key.substr(0, 32)) {
-    hex += fmt::format("{:02x}", byte & 0xff);
-  }
-  return key.size() > 32 ? hex + "..." : hex;
+  return ToHex(key.substr(0, 32)) + (key.size() > 32 ? "..." : "");
 }
 
 absl::StatusOr<std::optional<StoredValue>> StoredIn(std::string_view bytes, ReplicaId replica,

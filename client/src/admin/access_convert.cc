@@ -1,9 +1,9 @@
 #include "client/src/admin/access_convert.h"
 
 #include <algorithm>
-#include <charconv>
 #include <utility>
 
+#include "common/encoding.h"
 #include "common/tls/token.h"
 #include "common/tls/user_names.h"
 #include "fmt/format.h"
@@ -12,13 +12,7 @@
 namespace quorate::client {
 namespace {
 
-std::string IdOfTokenHash(std::string_view hash) {
-  std::string id;
-  for (const char byte : hash.substr(0, kTokenIdBytes)) {
-    id += fmt::format("{:02x}", static_cast<uint8_t>(byte));
-  }
-  return id;
-}
+std::string IdOfTokenHash(std::string_view hash) { return ToHex(hash.substr(0, kTokenIdBytes)); }
 
 // The client validates this too, because invalid UTF-8 could not be sent.
 absl::Status SetUser(std::string_view name, std::string* wire) {
@@ -58,15 +52,11 @@ absl::Status PutChange(const AddToken& change, kv::v1::AccessChange* wire) {
 }
 
 absl::Status PutChange(const DropToken& change, kv::v1::AccessChange* wire) {
-  const std::string& id = change.token_id;
-  uint32_t number = 0;
-  const char* const end = id.data() + id.size();
-  if (id.size() != 2 * kTokenIdBytes || std::from_chars(id.data(), end, number, 16).ptr != end) {
+  const std::string id = FromHex(change.token_id).value_or("");
+  if (id.size() != kTokenIdBytes) {
     return InvalidField("token_id", "must be 8 hexadecimal digits, as in the list of users");
   }
-  for (int shift = 24; shift >= 0; shift -= 8) {
-    wire->mutable_drop_token()->mutable_hash()->push_back(static_cast<char>(number >> shift));
-  }
+  wire->mutable_drop_token()->set_hash(id);
   return SetUser(change.user, wire->mutable_drop_token()->mutable_user());
 }
 

@@ -1,43 +1,16 @@
 #include "server/front/http/http_text.h"
 
 #include <algorithm>
-#include <charconv>
-#include <cstdint>
+
+#include "common/encoding.h"
 
 namespace quorate {
-namespace {
 
-std::optional<char> ByteOfDigits(std::string_view two) {
-  uint8_t byte = 0;
-  const char* const end = two.data() + two.size();
-  if (two.size() != 2 || std::from_chars(two.data(), end, byte, 16).ptr != end) {
-    return std::nullopt;
-  }
-  return static_cast<char>(byte);
-}
-
-}  // namespace
-
-std::string HexText(std::string_view bytes) {
-  constexpr std::string_view kDigits = "0123456789abcdef";
-  std::string text;
-  for (const char byte : bytes) {
-    text += kDigits[static_cast<uint8_t>(byte) >> 4];
-    text += kDigits[static_cast<uint8_t>(byte) & 15];
-  }
-  return text;
-}
+std::string HexText(std::string_view bytes) { return ToHex(bytes); }
 
 std::optional<std::string> BytesOfHexText(std::string_view text) {
-  std::string bytes;
-  for (size_t i = 0; i < text.size(); i += 2) {
-    const std::optional<char> byte = ByteOfDigits(text.substr(i, 2));
-    if (!byte) {
-      return std::nullopt;
-    }
-    bytes += *byte;
-  }
-  return HexText(bytes) == text ? std::optional(bytes) : std::nullopt;
+  const auto bytes = FromHex(text);
+  return bytes.ok() && ToHex(*bytes) == text ? std::optional(*bytes) : std::nullopt;
 }
 
 std::optional<std::string> PercentDecoded(std::string_view text) {
@@ -47,11 +20,11 @@ std::optional<std::string> PercentDecoded(std::string_view text) {
       bytes += text[i];
       continue;
     }
-    const std::optional<char> byte = ByteOfDigits(text.substr(i + 1, 2));
-    if (!byte) {
+    const std::string byte = FromHex(text.substr(i + 1, 2)).value_or("");
+    if (byte.empty()) {
       return std::nullopt;
     }
-    bytes += *byte;
+    bytes += byte;
     i += 2;
   }
   return bytes;

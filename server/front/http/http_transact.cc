@@ -3,9 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <charconv>
 #include <cstdint>
-#include <memory>
 #include <utility>
 #include <vector>
 
@@ -18,16 +16,6 @@
 #include "server/service/transaction_plan.h"
 
 namespace quorate {
-namespace {
-
-// Returns 0 if the text is no number.
-uint64_t WholeNumberOf(std::string_view text) {
-  uint64_t number = 0;
-  const char* const end = std::to_address(text.end());
-  return std::from_chars(std::to_address(text.begin()), end, number).ptr == end ? number : 0;
-}
-
-}  // namespace
 
 absl::Status CheckHttpTransactHead(const HttpHead& head) {
   const std::string* const given = head.Header("content-type");
@@ -41,12 +29,12 @@ absl::Status CheckHttpTransactHead(const HttpHead& head) {
 }
 
 absl::Status ParseHttpRequestId(std::string_view text, kv::v1::RequestId* id) {
-  if (const std::vector<std::string_view> parts = PartsOf(text, '-'); parts.size() == 3) {
-    id->set_client_id(BytesOfHexText(parts[0]).value_or(""));
-    id->set_sequence(WholeNumberOf(parts[1]));
-    id->set_cluster_time_us(WholeNumberOf(parts[2]));
+  if (const auto parsed = ParseRequestIdText(text); parsed && text == LowerCase(text)) {
+    id->set_client_id(parsed->client_id);
+    id->set_sequence(parsed->sequence);
+    id->set_cluster_time_us(parsed->cluster_time_us);
   }
-  return id->client_id().size() == 16 && id->sequence() != 0 && id->cluster_time_us() != 0
+  return id->sequence() != 0 && id->cluster_time_us() != 0
              ? absl::OkStatus()
              : InvalidField("request_id",
                             "must be 32 random hexadecimal digits, a positive number and the "

@@ -13,10 +13,6 @@ namespace quorate::kvctl {
 
 enum class Encoding : uint8_t { kText, kHex, kBase64 };
 
-std::string ToHex(std::string_view bytes);
-// INVALID_ARGUMENT when the text is not hexadecimal.
-absl::StatusOr<std::string> FromHex(std::string_view text);
-
 std::string Encode(std::string_view bytes, Encoding encoding);
 absl::StatusOr<std::string> Decode(std::string_view text, Encoding encoding);
 
