@@ -14,7 +14,7 @@ namespace quorate::client {
 namespace {
 
 // Shared by the answers.
-struct Roll {
+struct PendingCheck {
   Mutex mutex;
   size_t left ABSL_GUARDED_BY(mutex) = 0;
   absl::AnyInvocable<void(absl::Status)> done ABSL_GUARDED_BY(mutex);
@@ -42,11 +42,11 @@ void CheckSameCluster(Transport* transport, const ClusterIdCheck& query,
     done(absl::OkStatus());
     return;
   }
-  auto roll = std::make_shared<Roll>();
+  auto check = std::make_shared<PendingCheck>();
   {
-    MutexLock lock(&roll->mutex);
-    roll->left = query.endpoints.size();
-    roll->done = std::move(done);
+    MutexLock lock(&check->mutex);
+    check->left = query.endpoints.size();
+    check->done = std::move(done);
   }
   kv::v1::GetClusterStateRequest request;
   request.set_known_epoch(std::numeric_limits<uint64_t>::max());  // the id is enough
@@ -54,9 +54,9 @@ void CheckSameCluster(Transport* transport, const ClusterIdCheck& query,
   for (const std::string& endpoint : query.endpoints) {
     transport->Call(
         endpoint, request, query.until,
-        [roll, endpoint, cluster_id = query.cluster_id](
+        [check, endpoint, cluster_id = query.cluster_id](
             const absl::StatusOr<kv::v1::GetClusterStateResponse>& answer) {
-          roll->Note(
+          check->Note(
               !answer.ok() || answer->cluster_id() == cluster_id
                   ? absl::OkStatus()
                   : MakeError(kv::v1::REASON_WRONG_CLUSTER, kv::v1::OUTCOME_NOT_DONE,
