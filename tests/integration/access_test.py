@@ -1,5 +1,5 @@
 """Users, grants, the audit log and quotas as their users meet them, those that are refused above all. The way there
-under load is run from docs/operating/securing.md."""
+under load is run from docs/operating/security.md."""
 
 import csv
 import glob

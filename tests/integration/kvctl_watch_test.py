@@ -22,7 +22,7 @@ LOCK_HELD, LOCK_LOST, CANNOT_RUN = 9, 10, 127
 KEPT, BARE = "kept", "bare"  # with the knob changes, and without
 # A shell with a child, both deaf to SIGTERM, and one that has left the family.
 STUBBORN = "trap '' TERM; (setsid sleep 300 & echo $! > left); sleep 300 & echo $$ $! $(cat left) > pids; wait"
-# As in docs/using/cli-lock.md.
+# As in docs/using/locks.md.
 CHECKED_WRITE = """
 kvctl batch "$KVCTL_LOCK_KEYSPACE" - --atomic <<END
 {"op":"check","key":"$KVCTL_LOCK_KEY","if_version":"$KVCTL_LOCK_TOKEN"}

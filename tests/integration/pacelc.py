@@ -1,5 +1,5 @@
 """One partition of the network, played against real processes, as clients of four keyspaces see it on
-either side: one keyspace of each PACELC class. Prints the table of docs/using/consistency.md."""
+either side: one keyspace of each PACELC class. Prints the table of docs/internals/reliability.md."""
 
 import argparse
 import json

@@ -1,5 +1,5 @@
 """TLS as its users meet it: kvctl cert, the four ports, refusals that name their cause, files that are replaced, and
-floods. The way from plaintext to TLS under load is run from docs/operating/securing.md."""
+floods. The way from plaintext to TLS under load is run from docs/operating/security.md."""
 
 import json
 import os

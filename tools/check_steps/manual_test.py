@@ -94,8 +94,8 @@ class ManualTest(unittest.TestCase):
         for command in ("./tools/quickstart", "./tools/check"):
             self.assertTrue(any(line.startswith(command) for line in screen), command)
 
-    def test_the_readme_lists_every_page(self):
-        listed = re.findall(r"\]\((docs/[\w/-]+\.md)\)", "".join(rows_of(section("README.md", "Documentation"))))
+    def test_the_index_lists_every_page(self):
+        listed = [f"docs/{page}" for page in re.findall(r"\]\(([\w/-]+\.md)\)", PAGES["docs/README.md"])]
         self.assertCountEqual([*listed, "docs/README.md"], MANUAL)
 
     def test_consistency_opens_with_five_policies_to_choose_from(self):
