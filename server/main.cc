@@ -24,6 +24,7 @@
 #include "server/cluster/state/access.h"
 #include "server/cluster/state/cluster_state.h"
 #include "server/cluster/state/cluster_view.h"
+#include "server/entry/admission.h"
 #include "server/front/grpc/grpc_server.h"
 #include "server/front/http/http_data_server.h"
 #include "server/front/http/http_ready_check.h"
@@ -39,7 +40,6 @@
 #include "server/runtime/process_stats.h"
 #include "server/runtime/production_runtime.h"
 #include "server/runtime/tls/node_tls.h"
-#include "server/service/admission.h"
 
 namespace quorate {
 namespace {

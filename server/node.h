@@ -15,14 +15,14 @@
 #include "server/cluster/membership_options.h"
 #include "server/cluster/peers/peer_messenger.h"
 #include "server/cluster/readiness.h"
+#include "server/entry/admin_interface.h"
+#include "server/entry/services.h"
 #include "server/maintenance/consistency_checker.h"
 #include "server/maintenance/hinted_handoff.h"
 #include "server/maintenance/repair_scheduler.h"
 #include "server/maintenance/tombstone_purger.h"
 #include "server/replication/replica_host.h"
 #include "server/runtime/runtime.h"
-#include "server/service/admin_interface.h"
-#include "server/service/services.h"
 #include "server/watch/watch_limits.h"
 
 namespace rocksdb {

@@ -3,8 +3,8 @@
 
 #include "common/mutex.h"
 #include "quorate/testing/local_node.h"
+#include "server/entry/services.h"
 #include "server/runtime/runtime.h"
-#include "server/service/services.h"
 
 namespace quorate::testing {
 

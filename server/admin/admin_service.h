@@ -15,6 +15,8 @@
 #include "server/cluster/peers/peer_messenger.h"
 #include "server/cluster/planning/reconciler.h"
 #include "server/cluster/readiness.h"
+#include "server/entry/admin_interface.h"
+#include "server/entry/services.h"
 #include "server/jobs/backup/backups.h"
 #include "server/maintenance/consistency_checker.h"
 #include "server/maintenance/hinted_handoff.h"
@@ -22,11 +24,9 @@
 #include "server/maintenance/repair_scheduler.h"
 #include "server/quorum/conflict_log.h"
 #include "server/runtime/metrics.h"
-#include "server/service/admin_interface.h"
 #include "server/service/guard/guard.h"
 #include "server/service/load_tracker.h"
 #include "server/service/service_context.h"
-#include "server/service/services.h"
 
 namespace quorate {
 

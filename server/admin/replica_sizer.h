@@ -6,8 +6,8 @@
 #include <memory>
 
 #include "kv/v1/admin.pb.h"
+#include "server/entry/services.h"
 #include "server/runtime/runtime.h"
-#include "server/service/services.h"
 
 namespace quorate {
 

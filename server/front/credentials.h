@@ -7,7 +7,7 @@
 #include <string>
 #include <string_view>
 
-#include "server/service/services.h"
+#include "server/entry/services.h"
 
 namespace quorate {
 

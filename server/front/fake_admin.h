@@ -4,8 +4,8 @@
 
 #include <utility>
 
-#include "server/service/admin_interface.h"
-#include "server/service/services.h"
+#include "server/entry/admin_interface.h"
+#include "server/entry/services.h"
 
 namespace quorate {
 

@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "proto/error_detail.h"
-#include "server/service/services.h"
+#include "server/entry/services.h"
 
 namespace quorate {
 

@@ -9,7 +9,7 @@
 #include <utility>
 
 #include "common/mutex.h"
-#include "server/service/services.h"
+#include "server/entry/services.h"
 
 namespace quorate {
 

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "common/routing_key.h"
-#include "server/service/admission.h"
+#include "server/entry/admission.h"
 #include "server/service/key_operation.h"
 #include "server/service/validate.h"
 

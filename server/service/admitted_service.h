@@ -1,9 +1,9 @@
 #ifndef SERVER_SERVICE_ADMITTED_SERVICE_H_
 #define SERVER_SERVICE_ADMITTED_SERVICE_H_
 
-#include "server/service/admission_window.h"
+#include "server/entry/admission_window.h"
+#include "server/entry/services.h"
 #include "server/service/service_context.h"
-#include "server/service/services.h"
 
 namespace quorate {
 

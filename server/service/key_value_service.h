@@ -6,12 +6,12 @@
 #include <string>
 #include <string_view>
 
+#include "server/entry/services.h"
 #include "server/service/batch.h"
 #include "server/service/read_ahead.h"
 #include "server/service/routing.h"
 #include "server/service/scan.h"
 #include "server/service/service_context.h"
-#include "server/service/services.h"
 
 namespace quorate {
 

@@ -13,8 +13,8 @@
 #include "fmt/format.h"
 #include "gtest/gtest.h"
 #include "proto/error_detail.h"
+#include "server/entry/admission.h"
 #include "server/exchange/replica_reader.h"
-#include "server/service/admission.h"
 #include "server/service/test_service_context.h"
 #include "tests/fakes/fake_replica_host.h"
 

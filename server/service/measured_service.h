@@ -3,10 +3,10 @@
 
 #include <cstdint>
 
+#include "server/entry/services.h"
 #include "server/runtime/request_draw.h"
 #include "server/service/load_tracker.h"
 #include "server/service/service_context.h"
-#include "server/service/services.h"
 
 namespace quorate {
 

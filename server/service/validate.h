@@ -8,8 +8,8 @@
 
 #include "absl/status/status.h"
 #include "kv/v1/key_value.pb.h"
+#include "server/entry/services.h"
 #include "server/runtime/runtime.h"
-#include "server/service/services.h"
 
 namespace quorate {
 

@@ -4,8 +4,8 @@
 #include <cstdint>
 #include <memory>
 
+#include "server/entry/services.h"
 #include "server/service/service_context.h"
-#include "server/service/services.h"
 
 namespace quorate {
 

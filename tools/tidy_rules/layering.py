@@ -8,9 +8,9 @@ from tidy_rules import cpp_source
 # directly in server/ form the layer on top.
 LAYERS = ("runtime", "options", "storage", "placement", "replication", "replication/applying",
           "replication/snapshots", "replication/raft_groups", "replication/testing", "cluster/state",
-          "cluster/planning", "cluster", "exchange", "quorum", "maintenance", "watch", "service", "service/forwarding",
-          "service/guard", "transactions", "jobs", "jobs/backup", "jobs/copy", "admin", "front", "front/grpc",
-          "front/http")
+          "cluster/planning", "cluster", "exchange", "quorum", "maintenance", "watch", "entry", "service",
+          "service/forwarding", "service/guard", "transactions", "jobs", "jobs/backup", "jobs/copy", "admin", "front",
+          "front/grpc", "front/http")
 
 # gRPC's types stay in adapters: files with `grpc` in their name in these folders, and nowhere else.
 GRPC_FOLDERS = ("common/", "proto/", "server/front/grpc/", "server/runtime/",

@@ -13,14 +13,14 @@
 #include "common/check.h"
 #include "internal/v1/caller.pb.h"
 #include "proto/grpc_status.h"
+#include "server/entry/admission.h"
+#include "server/entry/request_metrics.h"
+#include "server/entry/services.h"
 #include "server/front/grpc/grpc_call_context.h"
 #include "server/front/grpc/grpc_incoming_call.h"
 #include "server/front/pending_writes.h"
-#include "server/front/request_metrics.h"
 #include "server/runtime/connection_corks.h"
 #include "server/runtime/grpc_completion_loop.h"
-#include "server/service/admission.h"
-#include "server/service/services.h"
 
 namespace quorate {
 

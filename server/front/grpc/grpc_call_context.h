@@ -8,7 +8,7 @@
 
 #include "absl/status/status.h"
 #include "kv/v1/key_value.pb.h"
-#include "server/service/services.h"
+#include "server/entry/services.h"
 
 namespace quorate {
 

@@ -13,9 +13,9 @@
 #include <string>
 
 #include "absl/status/status.h"
-#include "server/front/request_metrics.h"
+#include "server/entry/request_metrics.h"
+#include "server/entry/services.h"
 #include "server/runtime/grpc_completion_loop.h"
-#include "server/service/services.h"
 
 namespace quorate {
 

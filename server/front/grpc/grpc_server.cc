@@ -15,7 +15,7 @@
 #include "grpc/health/v1/health.pb.h"
 #include "kv/v1/admin.pb.h"
 #include "kv/v1/key_value.pb.h"
-#include "server/front/admission_metrics.h"
+#include "server/entry/admission_metrics.h"
 #include "server/front/grpc/grpc_call.h"
 #include "server/front/grpc/grpc_pipeline_call.h"
 #include "server/front/grpc/grpc_reflection.h"

@@ -7,10 +7,10 @@
 #include <string>
 
 #include "absl/status/statusor.h"
-#include "server/front/request_metrics.h"
-#include "server/service/admin_interface.h"
-#include "server/service/admission.h"
-#include "server/service/services.h"
+#include "server/entry/admin_interface.h"
+#include "server/entry/admission.h"
+#include "server/entry/request_metrics.h"
+#include "server/entry/services.h"
 
 namespace quorate {
 

@@ -5,8 +5,8 @@
 
 #include <atomic>
 
+#include "server/entry/open_watch.h"
 #include "server/front/grpc/grpc_call.h"
-#include "server/front/open_watch.h"
 
 namespace quorate {
 

@@ -5,10 +5,10 @@
 #include <string>
 
 #include "absl/status/statusor.h"
+#include "server/entry/admission.h"
+#include "server/entry/request_metrics.h"
+#include "server/entry/services.h"
 #include "server/front/http/http_connections.h"
-#include "server/front/request_metrics.h"
-#include "server/service/admission.h"
-#include "server/service/services.h"
 
 namespace quorate {
 

@@ -6,8 +6,8 @@
 #include <optional>
 
 #include "common/mutex.h"
+#include "server/entry/open_watch.h"
 #include "server/front/http/http_exchange.h"
-#include "server/front/open_watch.h"
 
 namespace quorate {
 

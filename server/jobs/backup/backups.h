@@ -4,10 +4,10 @@
 #include <memory>
 
 #include "common/random.h"
+#include "server/entry/admin_interface.h"
+#include "server/entry/admission_window.h"
 #include "server/jobs/backup/record_reads.h"
 #include "server/jobs/backup/retention_timers.h"
-#include "server/service/admin_interface.h"
-#include "server/service/admission_window.h"
 
 namespace quorate {
 

@@ -10,10 +10,10 @@
 #include "absl/status/statusor.h"
 #include "internal/v1/peer.pb.h"
 #include "kv/v1/key_value.pb.h"
+#include "server/entry/services.h"
 #include "server/service/batch_plan.h"
 #include "server/service/forwarding/forwarding_context.h"
 #include "server/service/forwarding/leader_search.h"
-#include "server/service/services.h"
 
 namespace quorate {
 

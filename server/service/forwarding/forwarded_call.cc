@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "common/step_pump.h"
-#include "server/service/admission.h"
+#include "server/entry/admission.h"
 #include "server/service/batch_plan.h"
 
 namespace quorate {

@@ -6,9 +6,9 @@
 #include "absl/status/status.h"
 #include "common/callback.h"
 #include "internal/v1/peer.pb.h"
+#include "server/entry/services.h"
 #include "server/service/forwarding/forwarding_context.h"
 #include "server/service/forwarding/leader_search.h"
-#include "server/service/services.h"
 
 namespace quorate {
 

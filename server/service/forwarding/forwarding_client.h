@@ -4,8 +4,8 @@
 #include "common/callback.h"
 #include "internal/v1/peer.pb.h"
 #include "raft/types.h"
+#include "server/entry/services.h"
 #include "server/runtime/runtime.h"
-#include "server/service/services.h"
 
 namespace quorate {
 

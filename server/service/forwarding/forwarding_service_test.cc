@@ -16,7 +16,7 @@
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "proto/error_detail.h"
-#include "server/service/admission.h"
+#include "server/entry/admission.h"
 #include "server/service/key_value_service.h"
 #include "server/service/validate.h"
 #include "tests/fakes/fake_replica_host.h"

@@ -14,10 +14,10 @@
 #include "server/cluster/peers/address_book.h"
 #include "server/cluster/peers/liveness.h"
 #include "server/cluster/state/cluster_view.h"
+#include "server/entry/admission.h"
 #include "server/exchange/peer_rpc.h"
 #include "server/exchange/replay_window.h"
 #include "server/runtime/metrics.h"
-#include "server/service/admission.h"
 #include "server/service/forwarding/forwarding_client.h"
 
 namespace quorate {

@@ -3,9 +3,9 @@
 
 #include <memory>
 
-#include "server/service/admin_interface.h"
+#include "server/entry/admin_interface.h"
+#include "server/entry/services.h"
 #include "server/service/guard/guard.h"
-#include "server/service/services.h"
 
 namespace quorate {
 

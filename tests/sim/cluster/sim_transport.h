@@ -10,9 +10,9 @@
 #include <utility>
 
 #include "client/src/transport/transport.h"
-#include "server/service/admin_interface.h"
-#include "server/service/admission.h"
-#include "server/service/services.h"
+#include "server/entry/admin_interface.h"
+#include "server/entry/admission.h"
+#include "server/entry/services.h"
 #include "tests/sim/sim_clock.h"
 #include "tests/sim/sim_network.h"
 #include "tests/sim/sim_scheduler.h"

@@ -1,5 +1,5 @@
-#ifndef SERVER_FRONT_REQUEST_LOG_H_
-#define SERVER_FRONT_REQUEST_LOG_H_
+#ifndef SERVER_ENTRY_REQUEST_LOG_H_
+#define SERVER_ENTRY_REQUEST_LOG_H_
 
 #include <atomic>
 #include <cstddef>
@@ -74,4 +74,4 @@ class RequestLog {
 
 }  // namespace quorate
 
-#endif  // SERVER_FRONT_REQUEST_LOG_H_
+#endif  // SERVER_ENTRY_REQUEST_LOG_H_

@@ -1,4 +1,4 @@
-#include "server/front/admission_metrics.h"
+#include "server/entry/admission_metrics.h"
 
 #include <functional>
 #include <string>

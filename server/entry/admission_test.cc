@@ -1,5 +1,5 @@
 // Virtual time, virtual memory.
-#include "server/service/admission.h"
+#include "server/entry/admission.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -1,4 +1,4 @@
-#include "server/front/request_metrics.h"
+#include "server/entry/request_metrics.h"
 
 #include <algorithm>
 #include <utility>

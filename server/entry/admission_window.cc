@@ -1,4 +1,4 @@
-#include "server/service/admission_window.h"
+#include "server/entry/admission_window.h"
 
 #include <algorithm>
 #include <chrono>
@@ -9,7 +9,7 @@
 #include "common/routing_key.h"
 #include "fmt/format.h"
 #include "proto/error_detail.h"
-#include "server/service/admission.h"
+#include "server/entry/admission.h"
 
 namespace quorate {
 namespace {

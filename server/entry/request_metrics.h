@@ -1,5 +1,5 @@
-#ifndef SERVER_FRONT_REQUEST_METRICS_H_
-#define SERVER_FRONT_REQUEST_METRICS_H_
+#ifndef SERVER_ENTRY_REQUEST_METRICS_H_
+#define SERVER_ENTRY_REQUEST_METRICS_H_
 
 #include <array>
 #include <atomic>
@@ -12,7 +12,7 @@
 #include "absl/status/status.h"
 #include "common/mutex.h"
 #include "kv/v1/errors.pb.h"
-#include "server/front/request_log.h"
+#include "server/entry/request_log.h"
 #include "server/replication/request_trace.h"
 #include "server/runtime/metrics.h"
 #include "server/runtime/runtime.h"
@@ -122,4 +122,4 @@ class RequestObservation {
 
 }  // namespace quorate
 
-#endif  // SERVER_FRONT_REQUEST_METRICS_H_
+#endif  // SERVER_ENTRY_REQUEST_METRICS_H_

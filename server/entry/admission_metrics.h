@@ -1,11 +1,11 @@
-#ifndef SERVER_FRONT_ADMISSION_METRICS_H_
-#define SERVER_FRONT_ADMISSION_METRICS_H_
+#ifndef SERVER_ENTRY_ADMISSION_METRICS_H_
+#define SERVER_ENTRY_ADMISSION_METRICS_H_
 
 #include <memory>
 #include <vector>
 
+#include "server/entry/admission.h"
 #include "server/runtime/metrics.h"
-#include "server/service/admission.h"
 
 namespace quorate {
 
@@ -15,4 +15,4 @@ namespace quorate {
 
 }  // namespace quorate
 
-#endif  // SERVER_FRONT_ADMISSION_METRICS_H_
+#endif  // SERVER_ENTRY_ADMISSION_METRICS_H_

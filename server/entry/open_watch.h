@@ -1,5 +1,5 @@
-#ifndef SERVER_FRONT_OPEN_WATCH_H_
-#define SERVER_FRONT_OPEN_WATCH_H_
+#ifndef SERVER_ENTRY_OPEN_WATCH_H_
+#define SERVER_ENTRY_OPEN_WATCH_H_
 
 #include <atomic>
 #include <memory>
@@ -7,8 +7,8 @@
 #include <string>
 
 #include "common/mutex.h"
-#include "server/front/request_metrics.h"
-#include "server/service/services.h"
+#include "server/entry/request_metrics.h"
+#include "server/entry/services.h"
 
 namespace quorate {
 
@@ -81,4 +81,4 @@ class OpenWatch {
 
 }  // namespace quorate
 
-#endif  // SERVER_FRONT_OPEN_WATCH_H_
+#endif  // SERVER_ENTRY_OPEN_WATCH_H_

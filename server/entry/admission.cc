@@ -1,4 +1,4 @@
-#include "server/service/admission.h"
+#include "server/entry/admission.h"
 
 #include <fmt/format.h>
 

@@ -1,4 +1,4 @@
-#include "server/service/admission_window.h"
+#include "server/entry/admission_window.h"
 
 #include <chrono>
 #include <deque>

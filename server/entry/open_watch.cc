@@ -1,4 +1,4 @@
-#include "server/front/open_watch.h"
+#include "server/entry/open_watch.h"
 
 #include <utility>
 

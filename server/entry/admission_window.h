@@ -1,5 +1,5 @@
-#ifndef SERVER_SERVICE_ADMISSION_WINDOW_H_
-#define SERVER_SERVICE_ADMISSION_WINDOW_H_
+#ifndef SERVER_ENTRY_ADMISSION_WINDOW_H_
+#define SERVER_ENTRY_ADMISSION_WINDOW_H_
 
 #include <array>
 #include <cstdint>
@@ -168,4 +168,4 @@ class AdmissionWindow {
 
 }  // namespace quorate
 
-#endif  // SERVER_SERVICE_ADMISSION_WINDOW_H_
+#endif  // SERVER_ENTRY_ADMISSION_WINDOW_H_

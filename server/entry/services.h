@@ -1,6 +1,6 @@
 // A node's service interfaces. The ports call them in production, and the simulator directly.
-#ifndef SERVER_SERVICE_SERVICES_H_
-#define SERVER_SERVICE_SERVICES_H_
+#ifndef SERVER_ENTRY_SERVICES_H_
+#define SERVER_ENTRY_SERVICES_H_
 
 #include <atomic>
 #include <functional>
@@ -103,4 +103,4 @@ class WatchService {
 
 }  // namespace quorate
 
-#endif  // SERVER_SERVICE_SERVICES_H_
+#endif  // SERVER_ENTRY_SERVICES_H_

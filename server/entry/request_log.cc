@@ -1,4 +1,4 @@
-#include "server/front/request_log.h"
+#include "server/entry/request_log.h"
 
 #include <fmt/format.h>
 

@@ -1,5 +1,5 @@
-#ifndef SERVER_SERVICE_ADMISSION_H_
-#define SERVER_SERVICE_ADMISSION_H_
+#ifndef SERVER_ENTRY_ADMISSION_H_
+#define SERVER_ENTRY_ADMISSION_H_
 
 #include <array>
 #include <atomic>
@@ -273,4 +273,4 @@ class AdmissionTicket {
 
 }  // namespace quorate
 
-#endif  // SERVER_SERVICE_ADMISSION_H_
+#endif  // SERVER_ENTRY_ADMISSION_H_

@@ -1,11 +1,11 @@
 // The admin requests that a node takes. They are apart from services.h, so that the data path
 // compiles without the admin API.
-#ifndef SERVER_SERVICE_ADMIN_INTERFACE_H_
-#define SERVER_SERVICE_ADMIN_INTERFACE_H_
+#ifndef SERVER_ENTRY_ADMIN_INTERFACE_H_
+#define SERVER_ENTRY_ADMIN_INTERFACE_H_
 
 #include "kv/v1/admin.pb.h"
 #include "proto/admin_methods.h"
-#include "server/service/services.h"
+#include "server/entry/services.h"
 
 namespace quorate {
 
@@ -14,4 +14,4 @@ class AdminService : public RpcService<AdminRpc> {};
 
 }  // namespace quorate
 
-#endif  // SERVER_SERVICE_ADMIN_INTERFACE_H_
+#endif  // SERVER_ENTRY_ADMIN_INTERFACE_H_
