@@ -228,7 +228,7 @@ absl::StatusOr<std::chrono::milliseconds> TtlOfText(std::string_view text) {
     return Invalid("is not a time such as 500ms, 90s, 30m, 1h30m, 7d or 2w, nor never");
   }
   if (*milliseconds == 0) {
-    return Invalid("is no time: say never for no expiry; kvctl del removes a key now");
+    return Invalid("is zero: say never for no expiry; kvctl del removes a key now");
   }
   if (bare) {
     return Invalid(fmt::format("has no unit: say {0}ms, {0}s, {0}m, {0}h, {0}d or {0}w", text));

@@ -15,7 +15,8 @@ using Syntax = KeyspaceSetting::Syntax;
 
 constexpr uint64_t kCenturyMs = 3'155'760'000'000;
 constexpr std::string_view kRaftIsAtomic = "raft always uses a majority and is atomic";
-constexpr std::string_view kQuorumReads = "here read_quorum and atomic say what a read may return";
+constexpr std::string_view kQuorumReads =
+    "with quorum, read_quorum and atomic decide what a read may return";
 
 constexpr KeyspaceSetting kSettings[] = {
     {.name = "replication",
@@ -64,7 +65,7 @@ constexpr KeyspaceSetting kSettings[] = {
      .help = "lww keeps the last of concurrent writes, and siblings keeps all",
      .default_value = kv::v1::CONFLICT_LWW,
      .only = kv::v1::REPLICATION_QUORUM,
-     .otherwise = "with raft none can arise"},
+     .otherwise = "raft orders all writes, so they never conflict"},
     {.name = "partitions",
      .flag = "--partitions",
      .help = "a power of two from 1 to 4096",

@@ -85,7 +85,8 @@ DeleteManyResult Keyspace::DeleteMany(const std::vector<std::string>& keys,
 DeletePrefixResult Keyspace::DeletePrefix(std::string_view prefix,
                                           std::chrono::nanoseconds timeout) const {
   if (prefix.empty()) {
-    return Refused<DeletePrefixResult>(InvalidField("prefix", "is empty, which would be all keys"));
+    return Refused<DeletePrefixResult>(
+        InvalidField("prefix", "must not be empty, because that would delete all keys"));
   }
   ScanOptions scan{.timeout = timeout, .limit = kBatchOperationsMax, .keys_only = true};
   scan.read = ReadMode::kLinearizable;
@@ -97,7 +98,7 @@ DeletePrefixResult Keyspace::DeletePrefix(std::string_view prefix,
     if (page.entries.empty() && !scan.page_token.empty() &&
         page.next_page_token == scan.page_token) {
       page = Refused<ScanPage>(MakeError(kv::v1::REASON_DEADLINE, kv::v1::OUTCOME_NOT_DONE,
-                                         "the scan got no further within the timeout"));
+                                         "the scan made no progress within the timeout"));
     }
     std::vector<std::string> keys;
     std::ranges::transform(page.entries, std::back_inserter(keys), &ScanEntry::key);
@@ -124,7 +125,8 @@ CursorPage Keyspace::Page(const ScanRange& range, std::string_view cursor,
                           const ScanOptions& options) const {
   const auto page_token = PageTokenOf(std::string(cursor));
   if (!page_token.ok()) {
-    return Refused<CursorPage>(InvalidField("cursor", "is not the cursor of a page"));
+    return Refused<CursorPage>(
+        InvalidField("cursor", "is not valid; pass the cursor of the previous page, unchanged"));
   }
   if (!options.page_token.empty()) {
     return Refused<CursorPage>(InvalidField("page_token", "is for Scan; Page takes a cursor"));

@@ -33,9 +33,8 @@ IncrementResult Incremented(const GetResult& current, int64_t delta) {
   }
   const std::optional<int64_t> number = ParseStoredNumber(current.value_or("0"));
   if (!number) {
-    return Refused<IncrementResult>(
-        MakeError(kv::v1::REASON_NOT_A_NUMBER, kv::v1::OUTCOME_NOT_DONE,
-                  "the key's value is not the decimal text of a 64-bit number"));
+    return Refused<IncrementResult>(MakeError(kv::v1::REASON_NOT_A_NUMBER, kv::v1::OUTCOME_NOT_DONE,
+                                              "the key's value is not a 64-bit decimal number"));
   }
   if (!SumFits(*number, delta)) {
     return Refused<IncrementResult>(MakeError(kv::v1::REASON_NUMBER_OVERFLOW,
@@ -261,8 +260,10 @@ TransactionResult Client::Transact(const std::function<absl::Status(Transaction&
     return CannotWait<TransactionResult>(Outcome::kNotDone, "nothing was sent");
   }
   if (options.request_id) {
-    return Refused<TransactionResult>(InvalidField(
-        "request_id", "is for steps, since a function may do something else when it runs again"));
+    return Refused<TransactionResult>(
+        InvalidField("request_id",
+                     "is allowed only with a list of steps, because a function may write something "
+                     "else when it runs again"));
   }
   return TransactionRuns(&core, options.timeout).Run(function);
 }

@@ -74,7 +74,9 @@ class PeerRpc : public PendingRpcs<EnvelopeField<kResponse>, Done> {
   [[nodiscard]] absl::Status SetTimeout(Request& request, MonotonicTime until) const {
     const int64_t left = (until - clock_->Now()) / std::chrono::milliseconds(1);
     request.set_timeout_ms(static_cast<uint32_t>(std::clamp<int64_t>(left, 0, kRpcTimeoutMsMax)));
-    return left > 0 ? absl::OkStatus() : absl::DeadlineExceededError("no time left to ask a node");
+    return left > 0 ? absl::OkStatus()
+                    : absl::DeadlineExceededError(
+                          "the deadline passed before another node could be asked");
   }
   [[nodiscard]] MonotonicTime DeadlineOf(const Request& request) const {
     return clock_->Now() +

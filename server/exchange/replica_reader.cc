@@ -194,10 +194,10 @@ void ReplicaReader::StepLater(const std::shared_ptr<SinceRead>& read, const absl
     parts_.control->PostAt(next, [this, read] { Step(read, 0); });
     return;
   }
-  read->done(TooStale(fmt::format(
-      "the session has seen a later state of this partition than the replica here has, which did "
-      "not catch up in time ({}); ask another node",
-      std::string(why.message()))));
+  read->done(
+      TooStale(fmt::format("this replica is behind what the session has seen, and did not catch up "
+                           "in time ({}); ask another node",
+                           std::string(why.message()))));
 }
 
 // ---- Proofs.

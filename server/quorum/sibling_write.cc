@@ -111,8 +111,8 @@ void SiblingWrite::OnPlaced(absl::StatusOr<internal::v1::OwnerAnswer> answer) {
       return;
     }
     done_(MakeError(kv::v1::REASON_TOO_MANY_SIBLINGS, kv::v1::OUTCOME_NOT_DONE,
-                    "the key has too many concurrent values: read it, and write what "
-                    "replaces them with the context that the read gave"));
+                    "the key has too many concurrent values: read it, then write one merged value "
+                    "with the context from that read"));
     return;
   }
   maybe_placed_ = maybe_placed_ || !answer.ok() || answer->code() == 0 || answer->unknown();

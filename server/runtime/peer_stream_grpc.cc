@@ -387,7 +387,8 @@ void PeerReceiveStream::Begin() {
   if (++environment_->streams > environment_->streams_max) {
     refusal = {grpc::StatusCode::RESOURCE_EXHAUSTED, "too many peer streams"};
   } else if (IsTlsFromNonNode(context_)) {
-    refusal = {grpc::StatusCode::PERMISSION_DENIED, "this port is for certificates named node"};
+    refusal = {grpc::StatusCode::PERMISSION_DENIED,
+               "the peer port accepts only certificates named node"};
   }
   if (!refusal.ok()) {
     phase_ = Phase::kFinishing;

@@ -69,7 +69,8 @@ absl::Status CheckSequences(const BatchRequest& request) {
       return invalid("would exceed the largest sequence");
     }
     if (!seen.insert(SequenceOf(request, i)).second) {
-      return invalid(fmt::format("{} names another write of this batch", SequenceOf(request, i)));
+      return invalid(
+          fmt::format("{} is already used by another write of this batch", SequenceOf(request, i)));
     }
   }
   return absl::OkStatus();
@@ -169,8 +170,8 @@ absl::Status CheckBatchIn(const BatchRequest& request, RoutingRule rule,
     }
     if (RoutingKey(KeyOf(operation), rule) != first) {
       return InvalidField(PathOf(request, i) + ".key",
-                          "an atomic batch needs keys of one routing key, and this one's is not "
-                          "that of operations[0]; give them a common {hash tag}");
+                          "an atomic batch needs keys of one routing key, but this key's differs "
+                          "from that of operations[0]; give them a common {hash tag}");
     }
     if (IsWrite(operation) && !operation.has_check() && !written.insert(KeyOf(operation)).second) {
       return InvalidField(PathOf(request, i) + ".key", "is written twice in an atomic batch");

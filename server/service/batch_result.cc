@@ -50,7 +50,7 @@ absl::Status RefusalOf(const AppliedResult& result) {
   }
   if (result.not_a_number()) {
     return RejectedOnApply(kv::v1::REASON_NOT_A_NUMBER, result,
-                           "the key's value is not the decimal text of a 64-bit number");
+                           "the key's value is not a 64-bit decimal number");
   }
   if (result.number_overflow()) {
     return RejectedOnApply(kv::v1::REASON_NUMBER_OVERFLOW, result,

@@ -52,7 +52,8 @@ absl::Status CheckAllKnowTtl(const ClusterView& view, uint64_t ttl_ms) {
   return ttl_ms == 0 || FeatureLevelIn(view.state()) >= kExpiryFrom
              ? absl::OkStatus()
              : MakeError(kv::v1::REASON_NOT_AVAILABLE_YET, kv::v1::OUTCOME_NOT_DONE,
-                         "no ttl while a node of the cluster runs an earlier version");
+                         "a ttl cannot be set while a node of the cluster runs an earlier version; "
+                         "upgrade all nodes");
 }
 
 }  // namespace

@@ -16,7 +16,7 @@
 namespace quorate {
 namespace {
 
-// So many operations of a larger batch stand for all of them.
+// At most this many operations of a batch are sampled.
 constexpr int kTrackedOperationsMax = 16;
 
 template <class Request>

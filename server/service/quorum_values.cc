@@ -25,8 +25,8 @@ absl::StatusOr<QuorumValue> QuorumValueOf(uint64_t keyspace_id, QuorumValue valu
   const auto decoded = DecodeContext(context, keyspace_id, value.key);
   if (!decoded) {
     return InvalidField("context",
-                        "is damaged, or of another key: give it back as the read of this key gave "
-                        "it");
+                        "is damaged, or belongs to another key: pass the context from a read of "
+                        "this key, unchanged");
   }
   value.known = SeenIn(decoded->seen());
   value.follows = Version::FromBytes(decoded->version());

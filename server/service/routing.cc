@@ -96,8 +96,8 @@ absl::StatusOr<const kv::v1::PartitionPlacement*> RouteKey(const ClusterView& vi
   if (header.placement_epoch() != 0 && header.placement_epoch() < placement.epoch()) {
     return Elsewhere(
         kv::v1::REASON_STALE_EPOCH, view, placement,
-        fmt::format("partition {} of {} moved: routed by placement epoch {}, it is at "
-                    "{}",
+        fmt::format("partition {} of {} moved: the request has placement epoch {}, but the current "
+                    "one is {}; read the cluster state again",
                     partition, keyspace.name(), header.placement_epoch(), placement.epoch()));
   }
   const auto is_here = [&view](const kv::v1::ReplicaRef& replica) {

@@ -203,7 +203,7 @@ PageQuery ScanOperation::QueryOf(const Share& share) {
 void ScanOperation::Fetch(const Share& share) {
   if (given_up_->load()) {
     Finish(MakeError(kv::v1::REASON_DEADLINE, kv::v1::OUTCOME_NOT_DONE,
-                     "nobody waits for the page any more"));
+                     "the request for the page was cancelled or timed out"));
     return;
   }
   const kv::v1::PartitionPlacement& placement = *plan_.partitions[share.partition];

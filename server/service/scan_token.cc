@@ -67,7 +67,7 @@ absl::StatusOr<std::string> DecodeScanToken(uint64_t bounds_hash, std::string_vi
     return Bad("made by another version");
   }
   if (Load64(body.substr(1)) != bounds_hash) {
-    return Bad("it belongs to a scan of other bounds or of an earlier keyspace of this name");
+    return Bad("it belongs to a scan with other bounds, or to an earlier keyspace of this name");
   }
   return std::string(body.substr(kHeadBytes));
 }

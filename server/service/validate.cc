@@ -175,7 +175,8 @@ absl::Status CheckTouchTtl(bool given, const kv::v1::KeyspacePolicy& policy) {
 absl::Status CheckScan(const kv::v1::ScanRequest& request) {
   RETURN_IF_ERROR(CheckReadHeader(request.header()));
   if (request.header().read_mode() == kv::v1::READ_MODE_SESSION) {
-    return InvalidField("header.read_mode", "is for gets; a scan is linearizable, bounded or any");
+    return InvalidField("header.read_mode",
+                        "session is only for gets; a scan is linearizable, bounded or any");
   }
   RETURN_IF_ERROR(CheckOutOfSession(request.header(), "scans"));
   RETURN_IF_ERROR(CheckRange(request));

@@ -128,8 +128,8 @@ absl::Status ManifestMark::Verdict() const {
     return absl::OkStatus();
   }
   return AdviseIfDamaged(absl::DataLossError(
-      fmt::format("{} lacks the end of its MANIFEST: MANIFEST-{:06} has {} bytes, and there was "
-                  "MANIFEST-{:06} of {} or more",
+      fmt::format("{} lacks the end of its MANIFEST: MANIFEST-{:06} has {} bytes, but "
+                  "MANIFEST-{:06} had reached at least {}",
                   path_, found_.number, found_.size, promised_.number, promised_.size)));
 }
 

@@ -100,8 +100,8 @@ rocksdb::Options CommonOptions(const StoreOptions& options) {
   return rocks;
 }
 
-// Ends a file's block before a large value, which so has one to itself: whoever reads a small
-// record need not read the value beside it, which may be a thousand times as long.
+// Ends a file's block before a large value, so that the value gets its own block. A read of a small
+// record then need not read the value beside it, which may be a thousand times as long.
 class LargeValuesApart final : public rocksdb::FlushBlockPolicy {
  public:
   explicit LargeValuesApart(std::unique_ptr<rocksdb::FlushBlockPolicy> by_size)

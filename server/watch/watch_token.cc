@@ -14,7 +14,7 @@ constexpr uint64_t kTokenSeed = 0x7761746368;  // keeps other records from passi
 constexpr size_t kNextKeyBytesMax = 4097;
 
 absl::Status BadToken(const std::string& why) {
-  return InvalidField("resume_token", why + "; start the watch again, without one");
+  return InvalidField("resume_token", why + "; start the watch again, without a token");
 }
 
 bool ReadCursor(ByteReader* reader, WatchCursor* cursor) {

@@ -348,9 +348,9 @@ void Watcher::OnAnswer(size_t lane, ChangesResponse answer) {
     stalled_ -= std::exchange(own.stalled, false) ? 1 : 0;
     Take(lane, std::move(answer));
   } else if (answer.result() == ChangesResponse::RESULT_AHEAD) {
-    ended_ = InvalidField("resume_token",
-                          "is from the future: the partition has not got as far; begin the watch "
-                          "again, without one");
+    ended_ = InvalidField(
+        "resume_token",
+        "is ahead of the partition's latest change; start the watch again, without a token");
   } else {
     const bool gap = answer.result() == ChangesResponse::RESULT_GAP;
     last_refusal_ = fmt::format("node {}: {}", node.value(), gap ? "a gap" : answer.why());

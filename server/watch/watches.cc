@@ -65,8 +65,8 @@ absl::StatusOr<uint64_t> Watches::Open(WatchPlan plan) {
     open_.fetch_sub(1);
     weight_.fetch_sub(watcher->weight());
     return MakeError(kv::v1::REASON_QUEUE_FULL, kv::v1::OUTCOME_NOT_DONE,
-                     fmt::format("this node serves at most {} watches, of {} partitions together; "
-                                 "ask another, or watch one key or routing key",
+                     fmt::format("this node serves at most {} watches, covering {} partitions in "
+                                 "total; ask another node, or watch one key or routing key",
                                  limits_.watches_max, limits_.polls_max));
   }
   const uint64_t watch = ++last_;
@@ -90,8 +90,8 @@ void Watches::Close(uint64_t watch) {
     open_.fetch_sub(1);
     weight_.fetch_sub(watcher->weight());
     open_gauge_.Set(static_cast<int64_t>(watchers_.size()));
-    watcher->End(MakeError(kv::v1::REASON_DEADLINE, kv::v1::OUTCOME_NOT_DONE,
-                           "nobody waits for the watch any more"));
+    watcher->End(
+        MakeError(kv::v1::REASON_DEADLINE, kv::v1::OUTCOME_NOT_DONE, "the watch was closed"));
   });
 }
 

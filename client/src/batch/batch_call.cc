@@ -109,11 +109,11 @@ bool FitsOneRequest(const BatchOperations& operations) {
 absl::Status CheckBatch(const BatchOperations& operations, const BatchOptions& options) {
   const size_t count = operations.all().size();
   if (count == 0) {
-    return InvalidField("operations", "must be at least 1, are 0");
+    return InvalidField("operations", "must not be empty");
   }
   if (options.atomic && count > kBatchOperationsMax) {
     return InvalidField("operations",
-                        fmt::format("must be 1 to {}, are {}", kBatchOperationsMax, count));
+                        fmt::format("must be 1 to {}, not {}", kBatchOperationsMax, count));
   }
   if (options.atomic && operations.bytes() > kBatchBytesMax) {
     return InvalidField("operations",
@@ -139,7 +139,7 @@ absl::Status CheckBatch(const BatchOperations& operations, const BatchOptions& o
                                       operation.value.size(), value_bytes_max));
     }
     if (operation.kind == BatchOperation::Kind::kCheck && !options.atomic) {
-      return InvalidField(field("kind"), "a check is for atomic batches");
+      return InvalidField(field("kind"), "a check is allowed only in an atomic batch");
     }
     const OperationFields fields{.kind = operation.kind,
                                  .value_bytes = operation.value.size(),

@@ -25,7 +25,7 @@ TransactionResult FailedTransaction(size_t steps, const Result& why) {
 absl::Status CheckSteps(const std::vector<TransactionStep>& steps) {
   if (steps.size() > kTransactionStepsMax) {
     return InvalidField("operations",
-                        fmt::format("must be 1 to {}, are {}", kTransactionStepsMax, steps.size()));
+                        fmt::format("must be 1 to {}, not {}", kTransactionStepsMax, steps.size()));
   }
   BatchOperations operations;
   for (const TransactionStep& step : steps) {

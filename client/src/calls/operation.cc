@@ -114,8 +114,8 @@ void Operation::Step() {
       // This also covers a keyspace that was recreated after a possibly applied attempt.
       if (route_.quorum && spec_.write && maybe_applied_) {
         EndRefused(MakeError(kv::v1::REASON_NEEDS_RAFT, kv::v1::OUTCOME_NOT_DONE,
-                             "no request id makes a repeat safe in a keyspace with replication = "
-                             "quorum: read the key instead"),
+                             "a retry is not safe in a keyspace with replication = quorum, even "
+                             "with a request id: read the key instead"),
                    false);
         return;
       }

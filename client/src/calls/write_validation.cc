@@ -29,7 +29,7 @@ std::string WrongWithCondition(BatchOperation::Kind kind, const Condition& condi
   }
   switch (kind) {
     case BatchOperation::Kind::kCheck:
-      return named.empty() ? "a check needs one" : "";
+      return named.empty() ? "is required for a check" : "";
     case BatchOperation::Kind::kTouch:
       return condition.if_absent ? "if_absent has no meaning for a touch" : "";
     case BatchOperation::Kind::kGet:
@@ -39,7 +39,9 @@ std::string WrongWithCondition(BatchOperation::Kind kind, const Condition& condi
       }
       [[fallthrough]];
     case BatchOperation::Kind::kIncrement:
-      return !named.empty() ? "gets and increments take none; in an atomic batch add a check" : "";
+      return !named.empty()
+                 ? "is not allowed on a get or an increment; add a check to an atomic batch instead"
+                 : "";
     case BatchOperation::Kind::kPut:
     case BatchOperation::Kind::kDelete:
       break;
@@ -74,7 +76,7 @@ absl::Status CheckOperationFields(const OperationFields& fields, const Condition
   if (fields.kind != BatchOperation::Kind::kPut &&
       fields.kind != BatchOperation::Kind::kIncrement &&
       fields.kind != BatchOperation::Kind::kTouch) {
-    return InvalidField(field("ttl"), "is for puts, increments and touches");
+    return InvalidField(field("ttl"), "is allowed only for puts, increments and touches");
   }
   return CheckTtlBounds(field("ttl"), fields.ttl);
 }

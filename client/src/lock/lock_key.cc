@@ -17,9 +17,10 @@ constexpr int kConfirmationsMax = 3;
 constexpr Duration kRenewalTimeoutMax = std::chrono::minutes(1);
 
 Result TakenTooLate(Outcome outcome) {
-  auto result = Refused<Result>(
-      MakeError(kv::v1::REASON_DEADLINE, kv::v1::OUTCOME_NOT_DONE,
-                "the lock was free, but answers took more than half of its ttl, or did not come"));
+  auto result =
+      Refused<Result>(MakeError(kv::v1::REASON_DEADLINE, kv::v1::OUTCOME_NOT_DONE,
+                                "the lock was free, but the cluster did not answer within half of "
+                                "its ttl; try again, or use a longer ttl"));
   result.outcome = outcome;
   return result;
 }

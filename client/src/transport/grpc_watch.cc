@@ -29,7 +29,7 @@ class GrpcWatchCall final : public GrpcCall {
         request_(std::move(request)),
         link_(std::move(link)) {}
 
-  // With the link's lock held: gives gRPC what is to be done next, unless it is at work.
+  // Starts the next gRPC operation if none is in flight. The caller holds the link's lock.
   void Resume(bool is_asked) {
     if (step_ != Step::kIdle) {
       return;

@@ -215,7 +215,7 @@ void GrpcPipelineCall::OnRead(bool ok) {
   const absl::Status valid =
       count <= kOperationsPerMessageMax
           ? CheckOwnFieldsKnown(*frame, "")
-          : InvalidField("operations", fmt::format("must be at most {} in a message, are {}",
+          : InvalidField("operations", fmt::format("must be at most {} in a message, not {}",
                                                    kOperationsPerMessageMax, count));
   {
     MutexLock lock(&mutex_);

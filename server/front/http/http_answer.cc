@@ -170,7 +170,7 @@ HttpAnswer ValueAnswer(const HttpConditions& conditions, const std::string& vers
   HttpAnswer answer = AnswerWith(200, "done");
   if (conditions.if_match && !conditions.if_match->Names(version)) {
     answer = HttpErrorAnswer(MakeError(kv::v1::REASON_CONDITION_FALSE, kv::v1::OUTCOME_NOT_DONE,
-                                       "the key has another version than If-Match names"),
+                                       "the key's version does not match If-Match"),
                              /*writes=*/false);
   } else if (conditions.if_none_match && conditions.if_none_match->Names(version)) {
     answer.status = 304;

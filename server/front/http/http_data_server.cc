@@ -356,7 +356,9 @@ class DataCall {
     const auto detail = DetailOf(response.status());
     if (!touch.has_ttl_ms() && detail && detail->field() == "ttl_ms") {  // in this port's words
       return HttpErrorAnswer(
-          InvalidField("ttl", "is needed, since the keyspace has none: ?ttl=30m, or ?ttl=never"),
+          InvalidField(
+              "ttl",
+              "is required, because the keyspace has no default ttl: add ?ttl=30m or ?ttl=never"),
           /*writes=*/true);
     }
     return response.ok() ? HttpTouchAnswer(*response)
@@ -397,9 +399,9 @@ class DataCall {
     detail.set_reason(kv::v1::REASON_QUEUE_FULL);
     detail.set_outcome(kv::v1::OUTCOME_NOT_DONE);
     detail.set_retry_delay_ms(kScanRetryDelayMs);
-    return MakeError(detail,
-                     fmt::format("the node streams {} scans by HTTP; wait {} ms and try again",
-                                 port_->scans_max, kScanRetryDelayMs));
+    return MakeError(
+        detail, fmt::format("the node is at its limit of {} HTTP scans; wait {} ms and try again",
+                            port_->scans_max, kScanRetryDelayMs));
   }
 
   absl::StatusOr<HttpPiece> NextPage() {

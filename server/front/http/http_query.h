@@ -24,8 +24,8 @@ inline absl::Status BadPercent(const std::string& field) {
   return InvalidField(field, "has a % without two hexadecimal digits; write % itself as %25");
 }
 
-// The parameters of a query. Whoever takes them names the ones that exist; the first mistake is
-// kept for Finish. It lives for one request, on its thread.
+// The parameters of a query. The caller reads those that it knows, and Finish reports the first
+// error. It lives for one request, on its thread.
 class QueryParameters {
  public:
   explicit QueryParameters(std::string_view query) {

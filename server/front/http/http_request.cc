@@ -94,7 +94,7 @@ absl::Status ReadTags(const HttpHead& head, const std::string& name,
   }
   *tags = ParseTags(*list, /*weak_ones_match=*/name == "If-None-Match");
   return *tags ? absl::OkStatus()
-               : InvalidField(name, "must be * or a version as ETag gives it, with its quotes");
+               : InvalidField(name, "must be * or a version from an ETag header, with its quotes");
 }
 
 // Sets the write's condition. The log supports only one.
@@ -102,11 +102,13 @@ template <class Write>
 absl::Status SetCondition(const HttpConditions& conditions, Write* write) {
   const auto& [if_match, if_none_match] = conditions;
   if (if_match && if_none_match) {
-    return NotAvailableYet("If-None-Match", "a second condition of a write");
+    return NotAvailableYet("If-None-Match", "combining it with If-Match on a write");
   }
   if (if_none_match) {
     if (!if_none_match->any || !std::is_same_v<Write, kv::v1::PutRequest>) {
-      return NotAvailableYet("If-None-Match", "in writes, anything but a PUT with *");
+      return NotAvailableYet(
+          "If-None-Match",
+          "on a write, only PUT with If-None-Match: * is supported; any other use");
     }
     write->mutable_condition()->set_if_absent(true);
   } else if (if_match && if_match->any) {
@@ -114,7 +116,7 @@ absl::Status SetCondition(const HttpConditions& conditions, Write* write) {
     write->mutable_header()->set_fence(kMarkOfExpiry);
   } else if (if_match) {
     if (if_match->versions.size() > 1) {
-      return NotAvailableYet("If-Match", "in writes, more than one version");
+      return NotAvailableYet("If-Match", "a write with more than one version");
     }
     // A tag that is no version becomes one that never matches, so the answer shows the current one.
     write->mutable_condition()->set_if_version(
@@ -128,17 +130,19 @@ absl::Status CheckHeaders(const HttpHead& head, bool of_key) {
   const bool writes = head.method == "PUT" || head.method == "DELETE";
   if (head.has_body() && head.method == "PATCH") {
     return InvalidField("body",
-                        "a PATCH has none: it sets ?ttl=TIME and leaves the value as it is");
+                        "is not allowed in a PATCH, which only sets ?ttl=TIME and keeps the value");
   }
   if (head.has_body() && head.method != "PUT" && head.method != "POST") {
-    return InvalidField("body", "only a PUT has one; with curl, -G puts parameters into the URL");
+    return InvalidField(
+        "body", "is not allowed with this method; with curl, -G puts parameters into the URL");
   }
   for (const auto& [name, value] : head.headers) {
     if (name == "if-unmodified-since") {
       return InvalidField("If-Unmodified-Since", "keys have versions, not dates; use If-Match");
     }
     if (name == "content-range" && writes) {
-      return InvalidField("Content-Range", "a value is written whole");
+      return InvalidField("Content-Range",
+                          "partial writes are not supported; send the whole value");
     }
     if (name == "content-encoding" && head.has_body() && LowerCase(value) != "identity") {
       return InvalidField("Content-Encoding", "a value is stored as it is sent; leave it out");
@@ -163,7 +167,8 @@ absl::Status ReadSession(const HttpHead& head, kv::v1::RequestHeader* header) {
   const auto bytes = BytesOfHexText(*text == "new" ? "" : *text);
   return !text->empty() && bytes && header->mutable_session_token()->ParseFromString(*bytes)
              ? absl::OkStatus()
-             : InvalidField("Quorate-Session", "must be new, or what the last answer gave");
+             : InvalidField("Quorate-Session",
+                            "must be 'new', or the session token from the last response");
 }
 
 absl::Status SettleSessionMode(const HttpHead& head, bool reads, kv::v1::RequestHeader* header) {
@@ -171,10 +176,10 @@ absl::Status SettleSessionMode(const HttpHead& head, bool reads, kv::v1::Request
   const bool by_session = header->read_mode() == kv::v1::READ_MODE_SESSION;
   // curl omits a header whose variable is empty. That must not start a new session.
   if (session == nullptr) {
-    return by_session
-               ? InvalidField("Quorate-Session",
-                              "is needed with read=session: new, or what the last answer gave")
-               : absl::OkStatus();
+    return by_session ? InvalidField("Quorate-Session",
+                                     "is needed with read=session: send 'new', or the session "
+                                     "token from the last response")
+                      : absl::OkStatus();
   }
   const bool by_default =
       header->read_mode() == kv::v1::READ_MODE_UNSPECIFIED && header->staleness_bound_ms() == 0;
@@ -286,7 +291,8 @@ absl::Status FillWrite(const HttpHead& head, const HttpConditions& conditions, W
   if (const std::string* const text = head.Header("quorate-context")) {
     const auto context = BytesOfHexText(*text);
     if (!context || context->empty()) {
-      return InvalidField("Quorate-Context", "must be what a GET of this key gave");
+      return InvalidField("Quorate-Context",
+                          "must be the context from a GET of this key, unchanged");
     }
     write->set_context(*context);
   }
@@ -398,8 +404,8 @@ absl::Status CheckHttpHost(const HttpHead& head, std::string_view listen_address
   return is_address || host == "localhost" || host == own
              ? absl::OkStatus()
              : InvalidField("Host",
-                            "must be localhost or an IP address at a port on loopback, which keeps "
-                            "web pages out; have a proxy send Host: localhost");
+                            "must be localhost or an IP address when the node listens on loopback, "
+                            "to block requests from web pages; have a proxy send Host: localhost");
 }
 
 std::string_view HttpMethodsOf(std::string_view target) {
@@ -437,8 +443,9 @@ absl::StatusOr<HttpRequest> TranslateHttpRequest(const HttpHead& head) {
                                               HttpMethodsOf(head.target), head.method));
   }
   if (!parts->key && head.is_http_1_0) {
-    return InvalidField("protocol",
-                        "scans and watches need HTTP/1.1, which shows when a stream broke off");
+    return InvalidField(
+        "protocol",
+        "scans and watches need HTTP/1.1, because HTTP/1.0 cannot detect a truncated stream");
   }
   HttpRequest request;
   kv::v1::RequestHeader header;

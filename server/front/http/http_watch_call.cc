@@ -41,9 +41,10 @@ absl::Status HttpWatchCall::TakeThread() {
   detail.set_reason(kv::v1::REASON_QUEUE_FULL);
   detail.set_outcome(kv::v1::OUTCOME_NOT_DONE);
   detail.set_retry_delay_ms(kWatchRetryDelayMs);
-  return MakeError(detail, fmt::format("the node streams {} watches by HTTP; ask another node, or "
-                                       "watch by gRPC",
-                                       watches_->threads_max));
+  return MakeError(
+      detail,
+      fmt::format("the node is at its limit of {} HTTP watches; ask another node, or watch by gRPC",
+                  watches_->threads_max));
 }
 
 HttpReply HttpWatchCall::Begin(const HttpHead& head) {

@@ -54,10 +54,10 @@ absl::Status CheckHttpWatchToken(const kv::v1::WatchResponse& message) {
     return absl::OkStatus();
   }
   return InvalidField(
-      "keyspace", fmt::format("has too many partitions for this watch by HTTP: its token has {} "
-                              "bytes, and Last-Event-ID can bring back {}; watch a key or a "
-                              "routing_key, or by gRPC",
-                              bytes, kWatchTokenBytesMax));
+      "keyspace",
+      fmt::format("has too many partitions for this watch by HTTP: its token has {} bytes, and "
+                  "Last-Event-ID holds at most {}; watch a key or a routing_key, or use gRPC",
+                  bytes, kWatchTokenBytesMax));
 }
 
 int HttpWatchEventCount(const kv::v1::WatchResponse& message) {

@@ -17,7 +17,7 @@ using internal::v1::CommandChunk;
 constexpr size_t kLastChunkBytesMax = 128;
 constexpr size_t kJoinReadBytes = size_t{1} << 20;
 constexpr size_t kJoinReservedBytesMax = size_t{64} << 20;
-// What a batch adds to a value: its key and envelope, and the replica's meta record.
+// What a batch adds to a value: its key and metadata, and the replica's meta record.
 constexpr size_t kJoinSpareBytes = size_t{64} << 10;
 
 std::shared_ptr<const std::string> EncodeChunk(CommandChunk chunk) {

@@ -22,7 +22,7 @@ constexpr Duration kTurnMax = std::chrono::milliseconds(100);
 constexpr Duration kTurnMin = std::chrono::milliseconds(10);
 
 const Refusal kPageUnwanted{.reason = kv::v1::REASON_DEADLINE,
-                            .message = "nobody waits for the page any more"};
+                            .message = "the request for the page was cancelled or timed out"};
 const Refusal kReplicaGone{.reason = kv::v1::REASON_WRONG_NODE,
                            .message = "the replica here was removed"};
 const Refusal kTooManyPages{.reason = kv::v1::REASON_QUEUE_FULL,

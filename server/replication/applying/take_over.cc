@@ -44,7 +44,7 @@ absl::StatusOr<DataEnd> CopyData(HostContext& context, ReplicaId from, ReplicaId
     auto end = EndOf(*copied);
     if (end.ok() && Votes(to, end->configuration)) {
       return absl::DataLossError(
-          "the recovered replica has already run, but its log is missing or went back");
+          "the recovered replica has already run, but its log is missing or has lost entries");
     }
     return end;
   }

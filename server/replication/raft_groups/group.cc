@@ -130,8 +130,8 @@ void Group::Tick(MonotonicTime now) {
   node_.Tick(now);
   if (led && !IsLeader()) {
     leadership_.ReportStepDown(spec_, node_.DiskLagsBehind()
-                                          ? "its log is not durable in time, and others' are"
-                                          : "it hears no majority");
+                                          ? "its disk is slower than its followers' disks"
+                                          : "it cannot reach a majority");
   }
   if (++ticks_ % kTicksBetweenClaims == 0) {
     leadership_.ClaimAgain(&node_, now);
@@ -210,7 +210,8 @@ std::optional<Refusal> Group::WhyNotWritten(const WriteRequest& write) const {
     return !refusal && is_probe ? WhyNoMajorityFor({}) : refusal;
   }
   if (lock_waiters_.HoldsBack(write)) {
-    return Refusal{.reason = kv::v1::REASON_CONFLICT, .message = "other requests wait for a key"};
+    return Refusal{.reason = kv::v1::REASON_CONFLICT,
+                   .message = "earlier requests are waiting for one of the keys; try again"};
   }
   if (writes_.size() >= context_->options.pending_writes_max) {
     return QueueFull(fmt::format("{} writes are pending in this partition", writes_.size()));

@@ -193,12 +193,11 @@ void ReplicaHostImpl::Stop() {
 void ReplicaHostImpl::OnRemembered(const PeerMemory& memory) {
   if (context_->rollback_check.Take(memory)) {
     const RolledBackDisk found = context_->rollback_check.Found();
-    LogError("node/rolled_back",
-             {{"seen_by", memory.node.value()},
-              {"batch_seen", memory.batch},
-              {"what",
-               "the disk holds less than this node had said was durable: its replicas are "
-               "rebuilt where their groups can do without them"}});
+    LogError("node/rolled_back", {{"seen_by", memory.node.value()},
+                                  {"batch_seen", memory.batch},
+                                  {"what",
+                                   "this node has lost data that it reported as durable: its "
+                                   "replicas are rebuilt from the others where that is safe"}});
     workers_[0]->applier().Post([context = context_, found] {
       if (absl::Status status = NodeRecords(context->log).SaveRolledBack(found); !status.ok()) {
         context->Poison(status);
@@ -258,8 +257,9 @@ void ReplicaHostImpl::Write(GroupId group, internal::v1::Command command, CallOp
       context_->feature_level >= kChunksFrom ? context_->options.chunks : ChunkSizes());
   request->stages.Mark(RequestStage::kHandedOver, context_->Now());
   if (request->command().feature_level() > context_->feature_level && !IsGroupOfOwner(group)) {
-    request->Refuse({.reason = kv::v1::REASON_NOT_AVAILABLE_YET,
-                     .message = "a node runs an earlier version that lacks this feature"});
+    request->Refuse(
+        {.reason = kv::v1::REASON_NOT_AVAILABLE_YET,
+         .message = "a node runs an earlier version that lacks this feature; upgrade all nodes"});
     return;
   }
   // The request keeps the context's counters alive. Without a slot, the worker will refuse it.

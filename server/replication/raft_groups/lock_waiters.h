@@ -24,7 +24,7 @@ namespace quorate {
 class LockWaiters {
  public:
   static constexpr size_t kWaitersMax = 8192;
-  // So that those who wait for a stuck lock leave room for others.
+  // The limit per lock, so that one stuck lock cannot take every slot.
   static constexpr ptrdiff_t kWaitersOfLockMax = 1024;
 
   explicit LockWaiters(DeadlineQueue* deadlines) : deadlines_(deadlines) {}

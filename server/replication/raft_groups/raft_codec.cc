@@ -181,7 +181,7 @@ absl::StatusOr<raft::MessageBody> DecodeBody(wire::RaftMessage& from) {
     case wire::RaftMessage::BODY_NOT_SET:
       break;
   }
-  return Malformed("no body, or one of a later version");
+  return Malformed("no body, or a body from a newer version");
 }
 
 }  // namespace
@@ -200,13 +200,13 @@ internal::v1::RaftMessage EncodeRaftMessage(GroupId group, const raft::Message& 
 
 absl::StatusOr<GroupMessage> DecodeRaftMessage(internal::v1::RaftMessage wire) {
   if (wire.from() == 0 || wire.to() == 0) {
-    return Malformed("sender or receiver is no replica");
+    return Malformed("sender or receiver is not a valid replica id");
   }
   if (wire.from() == wire.to()) {
-    return Malformed("sender and receiver are one");
+    return Malformed("sender and receiver are one replica");
   }
   if (wire.term() == std::numeric_limits<uint64_t>::max()) {
-    return Malformed("term has no successor");
+    return Malformed("the term is too large to have a successor");
   }
   if (wire.power_losses_recovered() > wire.power_losses()) {
     return Malformed(fmt::format("recovered from {} of {} power losses",

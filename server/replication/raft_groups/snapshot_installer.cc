@@ -31,7 +31,8 @@ void SnapshotInstaller::Settle(ArrivedSnapshot arrived, raft::SnapshotOutcome ou
 }
 
 std::shared_ptr<StagedSnapshot> SnapshotInstaller::Install(TurnOutput log_part) {
-  QUORATE_CHECK(staged_ != nullptr && log_part_ == nullptr) << "a snapshot from nowhere";
+  QUORATE_CHECK(staged_ != nullptr && log_part_ == nullptr)
+      << "no snapshot is staged, or one is being installed";
   log_part_ = std::make_unique<TurnOutput>(std::move(log_part));
   return std::exchange(staged_, nullptr);
 }

@@ -11,7 +11,7 @@ namespace quorate {
 namespace {
 
 constexpr std::string_view kWentBack =
-    "the node's disk went back in time: a peer remembers more than it holds";
+    "this node has lost data that it acknowledged; was its disk restored?";
 
 }  // namespace
 

@@ -83,12 +83,18 @@ absl::Status ForwardingContext::NotFound(const Destination& destination,
   if (search.refusal().ok() || detail.reason() == kv::v1::REASON_KEYSPACE_NOT_FOUND) {
     detail.set_reason(kv::v1::REASON_NO_LEADER);
   }
+  std::string last;
+  if (detail.reason() == kv::v1::REASON_NOT_LEADER && detail.leader().node_id() != 0) {
+    last =
+        fmt::format("; a follower names node {} as its leader, which may be out of date; try again",
+                    detail.leader().node_id());
+  } else if (!search.refusal().ok()) {
+    last = "; last error: " + std::string(search.refusal().message());
+  }
   return MakeError(detail,
-                   fmt::format("node {} found no node that serves partition {} of {}{}{}{}",
+                   fmt::format("node {} found no node that serves partition {} of {}{}{}",
                                destination.view->self().value(), destination.placement->partition(),
-                               destination.keyspace->name(), silent,
-                               search.refusal().ok() ? "" : "; last error: ",
-                               std::string(search.refusal().message())));
+                               destination.keyspace->name(), silent, last));
 }
 
 absl::Status ForwardingContext::Aborted() const {

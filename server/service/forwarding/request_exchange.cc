@@ -66,7 +66,7 @@ void RequestExchange::Ask(NodeId node_id, ForwardedRequest request, MonotonicTim
   const Duration left = deadline - parts_.clock->Now();
   if (left <= Duration::zero()) {
     done(MakeError(kv::v1::REASON_DEADLINE, kv::v1::OUTCOME_NOT_DONE,
-                   "the deadline passed before a node that serves this was found"));
+                   "the deadline passed before the request could be forwarded"));
     return;
   }
   if (rpc_.IsLocal(node_id)) {
@@ -155,7 +155,7 @@ absl::Status RequestExchange::WhyUnanswered(const Forwarded& call) const {
     return error(kv::v1::REASON_LEADER_LOST, "that node restarted");
   }
   return Reaches(call.node_id) ? absl::OkStatus()
-                               : error(kv::v1::REASON_LEADER_LOST, "that node got out of reach");
+                               : error(kv::v1::REASON_LEADER_LOST, "that node became unreachable");
 }
 
 void RequestExchange::Completion::operator()(absl::StatusOr<ForwardedResponse> answer) {
