@@ -7,9 +7,9 @@
 #include <utility>
 
 #include "server/storage/byte_codec.h"
-#include "server/storage/envelope.h"
 #include "server/storage/key_format.h"
 #include "server/storage/state_row.h"
+#include "server/storage/value_record.h"
 
 namespace quorate {
 namespace {
@@ -37,19 +37,19 @@ std::string SealRecord(ReplicaId replica, std::string bytes) {
   return bytes;
 }
 
-// Returns the size of the encoded envelope.
-size_t PutEnvelope(rocksdb::WriteBatch* batch, const rocksdb::Slice& key,
-                   const Envelope& envelope) {
+// Returns the size of the encoded record.
+size_t PutValueRecord(rocksdb::WriteBatch* batch, const rocksdb::Slice& key,
+                      const ValueRecord& record) {
   constexpr size_t kCopiedValueBytesMax = size_t{16} << 10;
-  if (envelope.value.size() <= kCopiedValueBytesMax) {
-    const std::string encoded = EncodeEnvelope(envelope);
+  if (record.value.size() <= kCopiedValueBytesMax) {
+    const std::string encoded = EncodeValueRecord(record);
     batch->Put(key, encoded);
     return encoded.size();
   }
-  const auto [head, tail] = EncodeAroundValue(envelope);
-  const std::array<rocksdb::Slice, 3> parts = {head, envelope.value, tail};
+  const auto [head, tail] = EncodeAroundValue(record);
+  const std::array<rocksdb::Slice, 3> parts = {head, record.value, tail};
   batch->Put({&key, 1}, {parts.data(), parts.size()});
-  return head.size() + envelope.value.size() + tail.size();
+  return head.size() + record.value.size() + tail.size();
 }
 
 }  // namespace
@@ -66,14 +66,14 @@ ApplyBatch& ApplyBatch::operator=(ApplyBatch&&) noexcept = default;
 
 void ApplyBatch::PutValue(ReplicaId replica, std::string_view key, const NewValue& value) {
   std::string record_key = DataKey(replica, key);
-  const size_t size = PutEnvelope(batch_.get(), record_key,
-                                  {.version = value.version,
-                                   .expiry_us = value.expiry_us,
-                                   .key_hash = value.key_hash,
-                                   .follows = value.follows,
-                                   .transaction = {},
-                                   .value = value.value,
-                                   .deleted = value.deleted});
+  const size_t size = PutValueRecord(batch_.get(), record_key,
+                                     {.version = value.version,
+                                      .expiry_us = value.expiry_us,
+                                      .key_hash = value.key_hash,
+                                      .follows = value.follows,
+                                      .transaction = {},
+                                      .value = value.value,
+                                      .deleted = value.deleted});
   if (value.deleted) {
     ++removed_[replica];
   }
@@ -89,22 +89,22 @@ void ApplyBatch::DeleteValue(ReplicaId replica, std::string_view key) {
   unindexed_.emplace_back(std::move(record_key), Place{});
 }
 
-std::optional<std::string_view> ApplyBatch::EnvelopeOf(const std::string& record_key) const {
+std::optional<std::string_view> ApplyBatch::FindValueRecord(const std::string& record_key) const {
   for (auto& [key, place] : unindexed_) {
     values_[std::move(key)] = place;
   }
   unindexed_.clear();
   const auto found = values_.find(record_key);
   if (found == values_.end()) {
-    return record_key == stored_key_ ? std::optional<std::string_view>(stored_envelope_)
+    return record_key == stored_key_ ? std::optional<std::string_view>(stored_record_)
                                      : std::nullopt;
   }
   return std::string_view(batch_->Data()).substr(found->second.offset, found->second.size);
 }
 
-void ApplyBatch::NoteStored(std::string record_key, std::string_view envelope) {
+void ApplyBatch::NoteStored(std::string record_key, std::string_view record) {
   stored_key_ = std::move(record_key);
-  stored_envelope_.assign(envelope);
+  stored_record_.assign(record);
 }
 
 void ApplyBatch::PutExpiryRow(ReplicaId replica, uint64_t due_us, std::string_view key) {

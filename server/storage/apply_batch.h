@@ -29,7 +29,7 @@ struct NewValue {
   // RoutingHash(RoutingKey(key, rule)), see common/routing_key.h.
   uint64_t key_hash = 0;
   uint64_t expiry_us = 0;
-  bool deleted = false;  // Envelope::deleted
+  bool deleted = false;  // ValueRecord::deleted
   // In quorum keyspaces, the version that the writer had read, if it passed one.
   Version follows{};
 };
@@ -80,16 +80,17 @@ class ApplyBatch {
     std::string rows{};   // a RequestRows, encoded
     uint64_t last = 0;    // the last row's index
   };
-  // The location of an envelope in the encoded batch. A size of zero marks a deleted key.
+  // The location of a value record in the encoded batch. A size of zero marks a deleted key.
   struct Place {
     size_t offset = 0;
     size_t size = 0;
   };
-  // Returns the key's envelope after this batch, or an empty view if it is absent. Returns nothing
+  // Returns the key's record after this batch, or an empty view if it is absent. Returns nothing
   // if the batch neither changes the key nor has noted it. The view is valid until the next change.
-  [[nodiscard]] std::optional<std::string_view> EnvelopeOf(const std::string& record_key) const;
+  [[nodiscard]] std::optional<std::string_view> FindValueRecord(
+      const std::string& record_key) const;
   // Remembers what the store holds for one key, until the next call or Clear.
-  void NoteStored(std::string record_key, std::string_view envelope);
+  void NoteStored(std::string record_key, std::string_view record);
   void CloseRecord(ReplicaId replica, const OpenRecord& record);
   void CloseRecords();
 
@@ -101,7 +102,7 @@ class ApplyBatch {
   // changes not yet in values_, in order
   mutable std::vector<std::pair<std::string, Place>> unindexed_;
   std::string stored_key_;  // empty: none
-  std::string stored_envelope_;
+  std::string stored_record_;
   FlushMarks::Indexes applied_;
   // Counts the values that are deleted or replaced by a tombstone.
   absl::btree_map<ReplicaId, uint64_t> removed_;

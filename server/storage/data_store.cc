@@ -13,12 +13,12 @@
 #include "raft/check.h"
 #include "server/storage/byte_codec.h"
 #include "server/storage/disk_space.h"
-#include "server/storage/envelope.h"
 #include "server/storage/key_format.h"
 #include "server/storage/memtable.h"
 #include "server/storage/rocks.h"
 #include "server/storage/rocks_metrics.h"
 #include "server/storage/state_row.h"
+#include "server/storage/value_record.h"
 
 namespace quorate {
 namespace {
@@ -72,29 +72,29 @@ class PageBuilder {
   explicit PageBuilder(const DataPageRequest* request) : request_(*request) {}
 
   // False: the page has ended.
-  bool Add(std::string_view key, const Envelope& envelope) {
-    if (envelope.expiry_us != 0 && envelope.expiry_us <= request_.expired_through_us) {
+  bool Add(std::string_view key, const ValueRecord& record) {
+    if (record.expiry_us != 0 && record.expiry_us <= request_.expired_through_us) {
       return Skip(key);
     }
-    const size_t size = key.size() + (request_.keys_only ? 0 : envelope.value.size()) +
-                        (envelope.deleted ? kTombstoneBytes : 0);
+    const size_t size = key.size() + (request_.keys_only ? 0 : record.value.size()) +
+                        (record.deleted ? kTombstoneBytes : 0);
     const size_t bytes_max =
-        envelope.deleted ? std::max(request_.bytes_max, kTombstonesBytesMin) : request_.bytes_max;
+        record.deleted ? std::max(request_.bytes_max, kTombstonesBytesMin) : request_.bytes_max;
     if (!page_.entries.empty() &&
         (present_ >= std::max<uint64_t>(request_.limit, 1) || bytes_ + size > bytes_max ||
          values_read_ > kValuesReadMax || IsTimeUp())) {
       page_.more = true;
       return false;
     }
-    present_ += envelope.deleted ? 0 : 1;
+    present_ += record.deleted ? 0 : 1;
     bytes_ += size;
-    values_read_ += envelope.value.size();
+    values_read_ += record.value.size();
     page_.entries.push_back(
         {.key = std::string(key),
-         .stored = {.version = envelope.version,
-                    .value = std::string(request_.keys_only ? std::string_view() : envelope.value),
-                    .expiry_us = envelope.expiry_us,
-                    .deleted = envelope.deleted}});
+         .stored = {.version = record.version,
+                    .value = std::string(request_.keys_only ? std::string_view() : record.value),
+                    .expiry_us = record.expiry_us,
+                    .deleted = record.deleted}});
     return true;
   }
   // Returns true if the page should end. Call it after every kDeletedAtOnce skipped keys.
@@ -285,11 +285,11 @@ absl::StatusOr<DataPage> DataStore::ReadPage(const DataSnapshot& snapshot, Repli
   while (true) {
     if (it->Valid()) {
       const std::string_view key = it.key().substr(kRecordPrefixSize);
-      const auto envelope = DecodeEnvelope(it.value());
-      if (!envelope.ok()) {
-        return LocateError(envelope.status(), replica, key);
+      const auto record = DecodeValueRecord(it.value());
+      if (!record.ok()) {
+        return LocateError(record.status(), replica, key);
       }
-      if (!page.Add(key, *envelope)) {
+      if (!page.Add(key, *record)) {
         return page.Take();
       }
       reverse ? it->Prev() : it->Next();
@@ -369,22 +369,22 @@ absl::Status DataStore::AddToChecksum(const DataSnapshot& snapshot, ReplicaId re
   for (it.Seek(DataKey(replica, progress->next)); it->Valid() && bytes < kChecksumPartBytes;
        it->Next()) {
     const std::string_view key = it.key().substr(kRecordPrefixSize);
-    const auto envelope = DecodeEnvelope(it.value());
-    if (!envelope.ok()) {
-      return LocateError(envelope.status(), replica, key);
+    const auto record = DecodeValueRecord(it.value());
+    if (!record.ok()) {
+      return LocateError(record.status(), replica, key);
     }
     // Lengths first, so that no two contents give the same stream.
     head.clear();
     AppendBigEndian64(&head, key.size());
-    AppendBigEndian64(&head, envelope->value.size());
+    AppendBigEndian64(&head, record->value.size());
     head.append(key);
-    head.append(envelope->version.view());
-    if (envelope->expiry_us != 0) {  // keeps other keys' sums equal to pre-expiry versions'
-      AppendBigEndian64(&head, envelope->expiry_us);
+    head.append(record->version.view());
+    if (record->expiry_us != 0) {  // keeps other keys' sums equal to pre-expiry versions'
+      AppendBigEndian64(&head, record->expiry_us);
     }
     XXH3_64bits_update(state, head.data(), head.size());
-    XXH3_64bits_update(state, envelope->value.data(), envelope->value.size());
-    bytes += head.size() + envelope->value.size();
+    XXH3_64bits_update(state, record->value.data(), record->value.size());
+    bytes += head.size() + record->value.size();
     ++progress->sum.keys;
     progress->next.assign(key);
   }

@@ -46,7 +46,7 @@ struct StoredValue {
   Version version{};
   std::string value{};
   uint64_t expiry_us = 0;  // 0: never
-  bool deleted = false;    // Envelope::deleted
+  bool deleted = false;    // ValueRecord::deleted
   Version follows{};       // NewValue::follows
   size_t value_bytes = 0;  // the value's size, even if DataStore::GetWithPending omits the value
 };

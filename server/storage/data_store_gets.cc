@@ -6,9 +6,9 @@
 
 #include "common/encoding.h"
 #include "server/storage/data_store.h"
-#include "server/storage/envelope.h"
 #include "server/storage/key_format.h"
 #include "server/storage/rocks.h"
+#include "server/storage/value_record.h"
 
 namespace quorate {
 namespace {
@@ -20,16 +20,16 @@ std::string ShowKey(std::string_view key) {
 
 absl::StatusOr<std::optional<StoredValue>> StoredIn(std::string_view bytes, ReplicaId replica,
                                                     std::string_view key, size_t value_bytes_max) {
-  const auto envelope = DecodeEnvelope(bytes);
-  if (!envelope.ok()) {
-    return LocateError(envelope.status(), replica, key);
+  const auto record = DecodeValueRecord(bytes);
+  if (!record.ok()) {
+    return LocateError(record.status(), replica, key);
   }
-  const size_t size = envelope->value.size();
-  return StoredValue{.version = envelope->version,
-                     .value = std::string(size <= value_bytes_max ? envelope->value : ""),
-                     .expiry_us = envelope->expiry_us,
-                     .deleted = envelope->deleted,
-                     .follows = envelope->follows,
+  const size_t size = record->value.size();
+  return StoredValue{.version = record->version,
+                     .value = std::string(size <= value_bytes_max ? record->value : ""),
+                     .expiry_us = record->expiry_us,
+                     .deleted = record->deleted,
+                     .follows = record->follows,
                      .value_bytes = size};
 }
 
@@ -79,7 +79,7 @@ size_t DataStore::Prefetch(ReplicaId replica, std::string_view key) const {
 
 bool DataStore::IsInMemory(ReplicaId replica, std::string_view key, ApplyBatch* pending) const {
   std::string record_key = DataKey(replica, key);
-  if (pending != nullptr && pending->EnvelopeOf(record_key)) {
+  if (pending != nullptr && pending->FindValueRecord(record_key)) {
     return true;
   }
   StopPerfCounting();
@@ -115,7 +115,7 @@ absl::StatusOr<std::optional<StoredValue>> DataStore::GetWithPending(ReplicaId r
                                                                      std::string_view key,
                                                                      const ApplyBatch& pending,
                                                                      size_t value_bytes_max) const {
-  const auto changed = pending.EnvelopeOf(DataKey(replica, key));
+  const auto changed = pending.FindValueRecord(DataKey(replica, key));
   if (!changed) {
     return GetBy(rocksdb::ReadOptions(), replica, key, value_bytes_max);
   }

@@ -6,9 +6,9 @@
 #include "common/status_macros.h"
 #include "server/storage/data_store.h"
 #include "server/storage/disk_space.h"
-#include "server/storage/envelope.h"
 #include "server/storage/key_format.h"
 #include "server/storage/rocks.h"
+#include "server/storage/value_record.h"
 
 namespace quorate {
 namespace {
@@ -47,12 +47,12 @@ absl::StatusOr<ReplicaSample> SampleOfRange(rocksdb::DB* db, const std::string& 
        it->Valid() && sample.keys < bounds.keys_max && bytes_read < bounds.bytes_max &&
        !(bounds.cancelled != nullptr && *bounds.cancelled);
        backwards ? it->Prev() : it->Next()) {
-    ASSIGN_OR_RETURN(const auto envelope, DecodeEnvelope(it->value().ToStringView()));
+    ASSIGN_OR_RETURN(const auto record, DecodeValueRecord(it->value().ToStringView()));
     ++records_read;
     bytes_read += it->key().size() + it->value().size();
-    if (!envelope.deleted && (envelope.expiry_us == 0 || envelope.expiry_us > bounds.now_us)) {
+    if (!record.deleted && (record.expiry_us == 0 || record.expiry_us > bounds.now_us)) {
       ++sample.keys;
-      sample.bytes += it->key().size() - kRecordPrefixSize + envelope.value.size();
+      sample.bytes += it->key().size() - kRecordPrefixSize + record.value.size();
     }
   }
   // Incomplete means that it stopped among deleted keys, with no evidence of live keys beyond.

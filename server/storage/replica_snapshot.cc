@@ -8,8 +8,8 @@
 #include "common/status_macros.h"
 #include "raft/check.h"
 #include "server/storage/byte_codec.h"
-#include "server/storage/envelope.h"
 #include "server/storage/key_format.h"
+#include "server/storage/value_record.h"
 
 namespace quorate {
 namespace {
@@ -24,7 +24,7 @@ absl::StatusOr<std::string_view> ContentOf(RecordKind kind, ReplicaId replica,
                                            std::string_view value) {
   switch (kind) {
     case RecordKind::kData:
-      RETURN_IF_ERROR(DecodeEnvelope(value).status());
+      RETURN_IF_ERROR(DecodeValueRecord(value).status());
       return value;
     case RecordKind::kMeta:
     case RecordKind::kChanges:

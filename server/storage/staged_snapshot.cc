@@ -7,8 +7,8 @@
 
 #include "common/status_macros.h"
 #include "server/storage/byte_codec.h"
-#include "server/storage/envelope.h"
 #include "server/storage/key_format.h"
+#include "server/storage/value_record.h"
 
 namespace quorate {
 namespace {
@@ -78,7 +78,7 @@ absl::Status StagedSnapshot::AddRecord(uint64_t kind, std::string_view suffix,
   const auto known = static_cast<RecordKind>(kind);
   const std::string key = RecordKey(replica_, known, suffix);
   if (known == RecordKind::kData) {
-    RETURN_IF_ERROR(DecodeEnvelope(content).status());
+    RETURN_IF_ERROR(DecodeValueRecord(content).status());
     return Write(key, content);
   }
   if (known == RecordKind::kExpiry) {

@@ -4,14 +4,14 @@
 
 #include "raft/check.h"
 #include "server/storage/byte_codec.h"
-#include "server/storage/envelope.h"
+#include "server/storage/value_record.h"
 
 namespace quorate {
 namespace {
 
 void TryEnvelope(const std::string& bytes) {
-  const auto envelope = DecodeEnvelope(bytes);
-  QUORATE_CHECK(!envelope.ok() || EncodeEnvelope(*envelope) == bytes);
+  const auto envelope = DecodeValueRecord(bytes);
+  QUORATE_CHECK(!envelope.ok() || EncodeValueRecord(*envelope) == bytes);
 }
 
 }  // namespace

@@ -1,6 +1,6 @@
 // The stored form of one value and its metadata. docs/internals/formats.md shows the layout.
-#ifndef SERVER_STORAGE_ENVELOPE_H_
-#define SERVER_STORAGE_ENVELOPE_H_
+#ifndef SERVER_STORAGE_VALUE_RECORD_H_
+#define SERVER_STORAGE_VALUE_RECORD_H_
 
 #include <cstdint>
 #include <string>
@@ -13,7 +13,7 @@
 namespace quorate {
 
 // Views point into the caller's bytes (encoding) or the decoded record (decoding).
-struct Envelope {
+struct ValueRecord {
   Version version{};
   // In microseconds of group time, or of Unix time in quorum keyspaces. 0 means never.
   uint64_t expiry_us = 0;
@@ -33,14 +33,14 @@ struct Envelope {
 
 // The encoding ends in a 32-bit checksum (about 0.1 ns per byte). RocksDB's block checksums cover
 // only the disk; this one protects a value all the way from apply to response.
-[[nodiscard]] std::string EncodeEnvelope(const Envelope& envelope);
+[[nodiscard]] std::string EncodeValueRecord(const ValueRecord& record);
 // Returns the bytes before and after the value, for a caller that need not copy it.
-[[nodiscard]] std::pair<std::string, std::string> EncodeAroundValue(const Envelope& envelope);
+[[nodiscard]] std::pair<std::string, std::string> EncodeAroundValue(const ValueRecord& record);
 
 // Is safe on any input. Returns kDataLoss, with the reason, for damaged bytes, and kUnimplemented
 // for a format newer than this build.
-[[nodiscard]] absl::StatusOr<Envelope> DecodeEnvelope(std::string_view bytes);
+[[nodiscard]] absl::StatusOr<ValueRecord> DecodeValueRecord(std::string_view bytes);
 
 }  // namespace quorate
 
-#endif  // SERVER_STORAGE_ENVELOPE_H_
+#endif  // SERVER_STORAGE_VALUE_RECORD_H_

@@ -1,4 +1,4 @@
-#include "server/storage/envelope.h"
+#include "server/storage/value_record.h"
 
 #include <gtest/gtest.h>
 
@@ -7,7 +7,7 @@
 namespace quorate {
 namespace {
 
-Envelope SampleEnvelope() {
+ValueRecord SampleEnvelope() {
   return {.version = Version::Make(1, 2, 3),
           .expiry_us = 4,
           .key_hash = 5,
@@ -19,12 +19,12 @@ Envelope SampleEnvelope() {
 TEST(EnvelopeTest, GivesBackWhatWasPutIn) {
   const Version followed = Version::Make(1, 1, 7);
   for (const std::string& value : {std::string(), std::string("x"), std::string(1 << 20, '\0')}) {
-    Envelope envelope = SampleEnvelope();
+    ValueRecord envelope = SampleEnvelope();
     envelope.follows = followed;
     envelope.transaction = "txn";
     envelope.value = value;
-    const std::string bytes = EncodeEnvelope(envelope);
-    const auto decoded = DecodeEnvelope(bytes);
+    const std::string bytes = EncodeValueRecord(envelope);
+    const auto decoded = DecodeValueRecord(bytes);
     ASSERT_TRUE(decoded.ok()) << decoded.status();
     EXPECT_EQ(decoded->version, envelope.version);
     EXPECT_EQ(decoded->expiry_us, 4u);
@@ -38,7 +38,7 @@ TEST(EnvelopeTest, GivesBackWhatWasPutIn) {
 // Stored data rests on it.
 TEST(EnvelopeTest, BytesAreFixed) {
   std::string hex;
-  for (const char byte : EncodeEnvelope(SampleEnvelope())) {
+  for (const char byte : EncodeValueRecord(SampleEnvelope())) {
     constexpr char kDigits[] = "0123456789abcdef";
     hex += kDigits[(byte >> 4) & 15];
     hex += kDigits[byte & 15];
@@ -56,18 +56,18 @@ TEST(EnvelopeTest, BytesAreFixed) {
 }
 
 TEST(EnvelopeTest, EveryFlippedBitIsNoticed) {
-  const std::string good = EncodeEnvelope(SampleEnvelope());
+  const std::string good = EncodeValueRecord(SampleEnvelope());
   for (size_t bit = 0; bit < good.size() * 8; ++bit) {
     std::string bad = good;
     bad[bit / 8] = static_cast<char>(bad[bit / 8] ^ (1 << (bit % 8)));
-    EXPECT_EQ(DecodeEnvelope(bad).status().code(), absl::StatusCode::kDataLoss) << bit;
+    EXPECT_EQ(DecodeValueRecord(bad).status().code(), absl::StatusCode::kDataLoss) << bit;
   }
 }
 
 TEST(EnvelopeTest, EveryTruncationIsNoticed) {
-  const std::string good = EncodeEnvelope(SampleEnvelope());
+  const std::string good = EncodeValueRecord(SampleEnvelope());
   for (size_t size = 0; size < good.size(); ++size) {
-    EXPECT_EQ(DecodeEnvelope(good.substr(0, size)).status().code(), absl::StatusCode::kDataLoss);
+    EXPECT_EQ(DecodeValueRecord(good.substr(0, size)).status().code(), absl::StatusCode::kDataLoss);
   }
 }
 
@@ -78,7 +78,7 @@ TEST(EnvelopeTest, AnyBytesAreAnsweredWithoutACrash) {
     for (char& byte : bytes) {
       byte = static_cast<char>(random());
     }
-    EXPECT_FALSE(DecodeEnvelope(bytes).ok());
+    EXPECT_FALSE(DecodeValueRecord(bytes).ok());
   }
 }
 
@@ -86,7 +86,7 @@ TEST(EnvelopeTest, ThePartsAroundAValueGiveTheSameBytes) {
   for (const size_t size : {0, 100, 100'000}) {
     const std::string value(size, 'v');
     const auto [head, tail] = EncodeAroundValue({.expiry_us = 7, .value = value});
-    EXPECT_EQ(head + value + tail, EncodeEnvelope({.expiry_us = 7, .value = value}));
+    EXPECT_EQ(head + value + tail, EncodeValueRecord({.expiry_us = 7, .value = value}));
   }
 }
 
