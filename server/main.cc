@@ -363,7 +363,7 @@ absl::Status Process::RunUntil(const sigset_t& signals) {
   return absl::OkStatus();
 }
 
-// Clients of the groups led here would else wait for elections.
+// Transfers leadership, so that clients need not wait for elections.
 void Process::HandOver() {
   auto done = std::make_shared<std::promise<void>>();
   auto future = done->get_future();

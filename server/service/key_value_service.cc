@@ -50,8 +50,8 @@ absl::Status FirstError(std::initializer_list<absl::Status> statuses) {
 absl::Status CheckNoContext(const std::string& context) {
   return context.empty() ? absl::OkStatus()
                          : InvalidField("context",
-                                        "is for keyspaces with replication = quorum; here a "
-                                        "condition, if_version, ties a write to what was read");
+                                        "is for keyspaces with replication = quorum; with raft, "
+                                        "use the condition if_version instead");
 }
 
 // Returns the effective read mode.
@@ -91,11 +91,10 @@ absl::Status CheckPolicyEpoch(const kv::v1::RequestHeader& header,
       keyspace.change().from().ttl_ms() == keyspace.change().to().ttl_ms()) {
     return absl::OkStatus();
   }
-  return MakeError(
-      kv::v1::REASON_STALE_EPOCH, kv::v1::OUTCOME_NOT_DONE,
-      fmt::format("this node knows epoch {} of the policy of {}, and the request epoch "
-                  "{}; its ttl may have changed since",
-                  keyspace.policy_epoch(), keyspace.name(), header.policy_epoch()));
+  return MakeError(kv::v1::REASON_STALE_EPOCH, kv::v1::OUTCOME_NOT_DONE,
+                   fmt::format("this node has policy epoch {} of {}, but the request has epoch {}, "
+                               "so the default ttl may differ; try again",
+                               keyspace.policy_epoch(), keyspace.name(), header.policy_epoch()));
 }
 
 // Rejects a session from an earlier era of the keyspace or partition, which can never be served.

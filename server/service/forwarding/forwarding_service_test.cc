@@ -198,6 +198,16 @@ TEST_F(AnyNodeServiceTest, SaysWhoIsSilentWhenNobodyServes) {
   EXPECT_EQ(clock_.waiting(), 0u);
 }
 
+TEST_F(AnyNodeServiceTest, ReportsAFailedLeaderHintAsPossiblyOutOfDate) {
+  silent_ = {NodeId(3)};
+  Put();
+  while (clock_.RunUntil([this] { return !asked_.empty(); })) {
+    Refuse(kv::v1::REASON_NOT_LEADER, kv::v1::OUTCOME_NOT_DONE, 3);
+  }
+  EXPECT_THAT(std::string(PutStatus().message()),
+              testing::HasSubstr("names node 3 as its leader, which may be out of date"));
+}
+
 TEST_F(AnyNodeServiceTest, TheSearchEndsWithItsAsker) {
   CallContext call;
   call.given_up = std::make_shared<std::atomic<bool>>(false);
