@@ -52,15 +52,15 @@ absl::Status Node::Start() {
                           .requests = parts.requests.get(),
                           .control = parts.membership.get(),
                           .notes = parts.notes.get()});
-  runtime_.workers[0]->Post([&parts] {
+  runtime_.workers[0]->Post([this, &parts] {
     parts.repair->Start();
     parts.hints->Start();
     parts.policies->Start();
     parts.purges->Start();
     parts.data_checks->Start();
-    parts.transactions->Start();
-    parts.backups->Start();
-    parts.copies->Start();
+    parts.transactions->Start(runtime_.workers[0], runtime_.clock);
+    parts.backups->Start(runtime_.workers[0], runtime_.clock);
+    parts.copies->Start(runtime_.workers[0], runtime_.clock);
     parts.tasks->Start();
   });
   if (options_.reclaimer != nullptr) {
@@ -169,15 +169,17 @@ void Node::ComposeKeyValue() {
                                             .control = parts.context.control,
                                             .view = &parts.view,
                                             .client = parts.requests.get()};
-  parts.transactions =
-      std::make_unique<Transactions>(Transactions::Parts{.forwarding = forwarding,
-                                                         .polls = runtime_.workers[0],
-                                                         .poll_clock = runtime_.clock,
-                                                         .host = parts.host.get(),
-                                                         .meta = parts.meta_client.get(),
-                                                         .membership = parts.membership.get(),
-                                                         .metrics = runtime_.metrics.get(),
-                                                         .nonce = parts.identity.nonce});
+  parts.partition_client =
+      std::make_unique<PartitionClient>(forwarding, parts.host.get(), parts.meta_client.get());
+  parts.transactions = std::make_unique<Transactions>(
+      TransactionParts{.clock = parts.context.clock,
+                       .control = parts.context.control,
+                       .view = &parts.view,
+                       .host = parts.host.get(),
+                       .meta = parts.meta_client.get(),
+                       .partition_client = parts.partition_client.get(),
+                       .metrics = runtime_.metrics.get()},
+      parts.membership.get(), parts.identity.nonce);
   parts.requests->ServeTransactionsBy(parts.transactions.get());
   parts.context.transactions = parts.transactions->runner();
   parts.context_of_loops.transactions = parts.transactions->runner();
@@ -208,23 +210,28 @@ void Node::ComposeWatches() {
 
 void Node::ComposeServices() {
   Parts& parts = *parts_;
-  parts.backups = std::make_unique<Backups>(Backups::Parts{.sender = parts.transactions->sender(),
-                                                           .polls = runtime_.workers[0],
-                                                           .poll_clock = runtime_.clock,
-                                                           .quorum = parts.coordinator.get(),
-                                                           .data = parts.data.get(),
-                                                           .seed = parts.identity.nonce,
-                                                           .window = parts.window.get()});
+  parts.backups =
+      std::make_unique<Backups>(Backups::Parts{.clock = parts.context.clock,
+                                               .control = parts.context.control,
+                                               .view = &parts.view,
+                                               .host = parts.host.get(),
+                                               .meta = parts.meta_client.get(),
+                                               .partition_client = parts.partition_client.get(),
+                                               .quorum = parts.coordinator.get(),
+                                               .data = parts.data.get(),
+                                               .seed = parts.identity.nonce,
+                                               .window = parts.window.get()});
   parts.requests->ServeRecordsBy(parts.backups->replica_reads());
   parts.copies = std::make_unique<KeyspaceCopies>(
-      KeyspaceCopies::Parts{.sender = parts.transactions->sender(),
-                            .reads = parts.backups->replica_reads(),
-                            .membership = parts.membership.get(),
-                            .liveness = parts.liveness.get(),
-                            .polls = runtime_.workers[0],
-                            .poll_clock = runtime_.clock,
-                            .bytes_per_second = options_.replication.snapshot_bytes_per_second,
-                            .pressure = runtime_.pressure.get()});
+      CopyJob::Parts{.clock = parts.context.clock,
+                     .control = parts.context.control,
+                     .view = &parts.view,
+                     .partition_client = parts.partition_client.get(),
+                     .reads = parts.backups->replica_reads(),
+                     .membership = parts.membership.get(),
+                     .liveness = parts.liveness.get(),
+                     .pressure = runtime_.pressure.get()},
+      parts.meta_client.get(), options_.replication.snapshot_bytes_per_second);
   parts.tasks =
       std::make_unique<TaskMonitor>(TaskMonitor::Parts{.clock = runtime_.clock,
                                                        .control = runtime_.workers[0],

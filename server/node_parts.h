@@ -113,6 +113,7 @@ struct NodeParts {
   std::unique_ptr<AdmittedService> admitted_for_nodes;
   std::unique_ptr<KeyValueService> for_nodes;
   std::unique_ptr<RequestExchange> requests;
+  std::unique_ptr<PartitionClient> partition_client;
   std::unique_ptr<Transactions> transactions;
   std::unique_ptr<Backups> backups;
   std::unique_ptr<KeyspaceCopies> copies;

@@ -11,7 +11,7 @@ void FinishedAttempts::Add(AttemptId attempt) {
   const auto [entry, is_new] = waiting_.try_emplace(primary);
   Waiting& waiting = entry->second;
   if (waiting.attempts.empty()) {
-    waiting.due = sender_->Now() + kReleaseAfter;
+    waiting.due = clock_->Now() + kReleaseAfter;
   }
   waiting.attempts.push_back(std::move(attempt));
   if (is_new) {
@@ -27,12 +27,12 @@ std::vector<AttemptId> FinishedAttempts::Take(GroupId primary) {
 
 Coroutine<> FinishedAttempts::ReleaseWhenDue(GroupId primary) {
   const Waiting& waiting = waiting_.at(primary);
-  while (sender_->Now() < waiting.due) {
+  while (clock_->Now() < waiting.due) {
     co_await SleepUntil(waiting.due);
   }
   for (AttemptId& attempt : Take(primary)) {
-    scope_.Spawn(sender_->Finish(primary, internal::v1::TransactionCommand::KIND_RELEASE,
-                                 std::move(attempt)));
+    scope_.Spawn(partition_client_->Finish(primary, internal::v1::TransactionCommand::KIND_RELEASE,
+                                           std::move(attempt)));
   }
   waiting_.erase(primary);
   co_return absl::OkStatus();

@@ -18,9 +18,9 @@ class FinishedAttempts {
   // Well before a TransactionRecovery would resolve them once more.
   static constexpr Duration kReleaseAfter = std::chrono::milliseconds(250);
 
-  // `sender` must outlive it.
-  explicit FinishedAttempts(PartitionClient* sender)
-      : sender_(sender), scope_(sender->parts().control) {}
+  // The pointers must outlive it.
+  FinishedAttempts(const Clock* clock, Executor* control, PartitionClient* partition_client)
+      : clock_(clock), partition_client_(partition_client), scope_(control) {}
 
   void Add(internal::v1::AttemptId attempt);
   // The caller must add them again if its commit is not applied.
@@ -35,7 +35,8 @@ class FinishedAttempts {
   // Runs as long as `waiting_` has the group.
   Coroutine<> ReleaseWhenDue(GroupId primary);
 
-  PartitionClient* const sender_;
+  const Clock* const clock_;
+  PartitionClient* const partition_client_;
   std::map<GroupId, Waiting> waiting_;
   CoroutineScope scope_;
 };

@@ -55,8 +55,8 @@ absl::StatusOr<std::optional<internal::v1::ClusterCommand>> PlanPurge(
 
 void KeyspaceEraser::Poll() {
   std::map<uint64_t, Job> before = std::exchange(jobs_, {});
-  const auto view = sender_->parts().view->Get();
-  if (view == nullptr || !sender_->meta().IsLedHere()) {
+  const auto view = parts_.view->Get();
+  if (view == nullptr || !parts_.meta->IsLedHere()) {
     awaited_.reset();
     return;
   }
@@ -70,9 +70,9 @@ void KeyspaceEraser::Poll() {
     const uint64_t id = keyspace.keyspace_id();
     if (!jobs_.insert(before.extract(id)).inserted) {
       Job job{.name = keyspace.name(),
-              .since = sender_->Now(),
+              .since = parts_.clock->Now(),
               .partitions = static_cast<size_t>(keyspace.partitions_size()),
-              .scope = CoroutineScope(sender_->parts().control)};
+              .scope = CoroutineScope(parts_.control)};
       for (const kv::v1::PartitionPlacement& placement : keyspace.partitions()) {
         // A quorum keyspace has no transactions, even if it had some before its switch.
         if (!IsQuorum(keyspace)) {
@@ -100,12 +100,12 @@ void KeyspaceEraser::PurgeUnneeded(const ClusterView& view) {
   }
   if (command.has_erase_keyspaces()) {
     command.mutable_erase_keyspaces()->set_after_transactions(true);
-    purges_.Spawn(sender_->Propose(std::move(command)));
+    purges_.Spawn(parts_.partition_client->Propose(std::move(command)));
   }
 }
 
 uint64_t KeyspaceEraser::NextInTheWay(const ClusterView& view) {
-  const MonotonicTime now = sender_->Now();
+  const MonotonicTime now = parts_.clock->Now();
   const auto report = membership_->LatestReport();
   if (now < next_early_purge_ || report == nullptr) {
     return 0;
@@ -138,19 +138,19 @@ Coroutine<> KeyspaceEraser::Erase(uint64_t keyspace_id, Job* job) {
                       [&](size_t i) { return Close(open[i], job); }));
   internal::v1::ClusterCommand command;
   command.mutable_erase_keyspaces()->add_keyspace_ids(keyspace_id);
-  CO_TRY(sender_->Propose(std::move(command)));
-  co_return absl::OkStatus();
+  co_return co_await parts_.partition_client->Propose(std::move(command));
 }
 
 Coroutine<> KeyspaceEraser::Close(GroupId group, Job* job) {
   const internal::v1::AttemptId none;
-  const auto closed = co_await sender_->Tell(group, internal::v1::TransactionCommand::KIND_CLOSE,
-                                             none, sender_->Now() + PartitionClient::kTimeout);
-  if (closed.ok() && !closed->existed()) {
+  const auto closed =
+      co_await parts_.partition_client->Tell(group, internal::v1::TransactionCommand::KIND_CLOSE,
+                                             none, parts_.clock->Now() + PartitionClient::kTimeout);
+  if (closed.ok() && !HasCommitRecord(*closed)) {
     job->open.erase(group);
     co_return absl::OkStatus();
   }
-  job->why = closed.ok() ? sender_->NameOf(group) + " has transactions to finish"
+  job->why = closed.ok() ? parts_.partition_client->NameOf(group) + " has transactions to finish"
                          : std::string(closed.status().message());
   co_return absl::UnavailableError(job->why);
 }
@@ -158,7 +158,7 @@ Coroutine<> KeyspaceEraser::Close(GroupId group, Job* job) {
 std::vector<kv::v1::Task> KeyspaceEraser::Tasks() const {
   std::vector<kv::v1::Task> tasks;
   for (const auto& [id, job] : jobs_) {
-    const Duration age = sender_->Now() - job.since;
+    const Duration age = parts_.clock->Now() - job.since;
     kv::v1::Task& task = tasks.emplace_back();
     task.set_kind(kv::v1::TASK_KIND_DROP);
     task.set_keyspace(std::string(RealName(job.name)));

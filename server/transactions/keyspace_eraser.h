@@ -12,7 +12,7 @@
 
 #include "kv/v1/admin.pb.h"
 #include "server/cluster/membership.h"
-#include "server/service/forwarding/partition_client.h"
+#include "server/transactions/transaction_parts.h"
 
 namespace quorate {
 
@@ -28,9 +28,9 @@ namespace quorate {
 // Transactions owns it. It runs on the control loop.
 class KeyspaceEraser {
  public:
-  // The pointers must outlive it.
-  KeyspaceEraser(PartitionClient* sender, const Membership* membership)
-      : sender_(sender), membership_(membership), purges_(sender->parts().control) {}
+  // `membership` must outlive it.
+  KeyspaceEraser(const TransactionParts& parts, const Membership* membership)
+      : parts_(parts), membership_(membership), purges_(parts.control) {}
 
   // Makes another try for each such keyspace, unless one is running.
   void Poll();
@@ -52,7 +52,7 @@ class KeyspaceEraser {
   Coroutine<> Erase(uint64_t keyspace_id, Job* job);
   Coroutine<> Close(GroupId group, Job* job);
 
-  PartitionClient* const sender_;
+  const TransactionParts parts_;
   const Membership* const membership_;
   std::map<uint64_t /*keyspace*/, Job> jobs_;
   MonotonicTime next_early_purge_{};

@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "common/backoff.h"
 #include "fmt/format.h"
 #include "proto/error_detail.h"
 #include "server/replication/applying/batch_writes.h"
@@ -22,8 +23,7 @@ using internal::v1::TransactionCommand;
 constexpr Duration kStepMargin = std::chrono::milliseconds(20);
 // No attempt starts later than this. The client then retries, perhaps at another node.
 constexpr Duration kAttemptsTime = LeaderSearch::kTimeMax;
-constexpr Duration kAttemptBackoffFirst = std::chrono::milliseconds(1);
-constexpr int kAttemptBackoffDoublings = 5;
+constexpr Backoff kAttemptBackoff{std::chrono::milliseconds(1), std::chrono::milliseconds(32)};
 constexpr uint32_t kConflictDelayMs = 20;
 constexpr uint64_t kIdTimeStepUs = 4000;
 constexpr Duration kMarkPause = std::chrono::milliseconds(20);
@@ -76,33 +76,31 @@ struct TransactionCoordinator::Attempt {
   bool refused = false;  // by what a prepare found
 };
 
-TransactionCoordinator::TransactionCoordinator(PartitionClient* sender, MetricsRegistry* metrics,
-                                               uint64_t nonce)
-    : sender_(sender),
-      commits_(TransactionsCounter(metrics, "committed")),
-      refusals_(TransactionsCounter(metrics, "refused")),
-      failures_(TransactionsCounter(metrics, "failed")),
-      conflicts_(metrics->GetCounter(
+TransactionCoordinator::TransactionCoordinator(const TransactionParts& parts, uint64_t nonce)
+    : parts_(parts),
+      commits_(TransactionsCounter(parts.metrics, "committed")),
+      refusals_(TransactionsCounter(parts.metrics, "refused")),
+      failures_(TransactionsCounter(parts.metrics, "failed")),
+      conflicts_(parts.metrics->GetCounter(
           {.name = "quorate_transaction_conflicts_total",
            .help = "Attempts at a transaction that gave way to another one's lock."})),
       random_(nonce),
       last_number_(nonce),
-      finished_(sender),
-      scope_(sender->parts().control) {}
+      finished_(parts.clock, parts.control, parts.partition_client),
+      scope_(parts.control) {}
 
 void TransactionCoordinator::Run(TransactionPlan plan, MonotonicTime deadline,
                                  Callback<WriteAnswer> done) {
-  const ForwardingContext::Parts& parts = sender_->parts();
   const auto call = std::make_shared<Call>(
       Call{.plan = std::move(plan),
-           .deadline = deadline - std::min((deadline - sender_->Now()) / 10, kStepMargin),
+           .deadline = deadline - std::min((deadline - parts_.clock->Now()) / 10, kStepMargin),
            .done = std::move(done)});
   // The timer also fires when the node stops, after which no coroutine may get to answer.
-  call->timer = parts.control->PostAt(deadline, [this, call] {
+  call->timer = parts_.control->PostAt(deadline, [this, call] {
     Answer(call.get(), MakeError(kv::v1::REASON_DEADLINE, kv::v1::OUTCOME_UNKNOWN,
                                  "the deadline passed before the transaction was finished"));
   });
-  parts.control->Post([this, call] { scope_.Spawn(Coordinate(call)); });
+  parts_.control->Post([this, call] { scope_.Spawn(Coordinate(call)); });
 }
 
 void TransactionCoordinator::Answer(Call* call, absl::StatusOr<WriteAnswer> answer) {
@@ -120,16 +118,11 @@ void TransactionCoordinator::Answer(Call* call, absl::StatusOr<WriteAnswer> answ
   std::exchange(call->done, nullptr)(std::move(answer));
 }
 
-MonotonicTime TransactionCoordinator::AfterBackoff(int round) {
-  const Duration most = kAttemptBackoffFirst * (1 << std::min(round, kAttemptBackoffDoublings));
-  return sender_->Now() + UniformDuration(random_, most / 2, most);
-}
-
 uint64_t TransactionCoordinator::BeganUs(const TransactionPlan& plan) {
   if (plan.parts.size() == 1) {
     return 0;  // it holds no lock, so it may wait for any
   }
-  const auto now_us = static_cast<uint64_t>(sender_->parts().clock->WallNow());
+  const auto now_us = static_cast<uint64_t>(parts_.clock->WallNow());
   // With the id's time, a transaction keeps its age when the client retries. Clients round that
   // time, and equally old transactions would give way to each other.
   return plan.request_id ? std::min(now_us, plan.request_id->cluster_time_us() +
@@ -138,10 +131,10 @@ uint64_t TransactionCoordinator::BeganUs(const TransactionPlan& plan) {
 }
 
 Coroutine<> TransactionCoordinator::Coordinate(std::shared_ptr<Call> call) {
-  const MonotonicTime until = std::min(call->deadline, sender_->Now() + kAttemptsTime);
+  const MonotonicTime until = std::min(call->deadline, parts_.clock->Now() + kAttemptsTime);
   // Those ahead may be stuck at another key of the same partition.
   const MonotonicTime queued_until =
-      std::min(until, sender_->Now() + (call->deadline - sender_->Now()) / 2);
+      std::min(until, parts_.clock->Now() + (call->deadline - parts_.clock->Now()) / 2);
   call->began_us = BeganUs(call->plan);
   absl::StatusOr<WriteAnswer> answer;
   call->place.rank = {call->began_us, ++last_number_};
@@ -160,7 +153,7 @@ Coroutine<> TransactionCoordinator::Coordinate(std::shared_ptr<Call> call) {
     } else {
       queue_.Leave(&call->place);
     }
-    const MonotonicTime next = AfterBackoff(round);
+    const MonotonicTime next = parts_.clock->Now() + kAttemptBackoff.JitteredDelay(round, random_);
     if (answer.ok() || call->may_commit || next >= until ||
         ReasonOf(answer.status()) == kv::v1::REASON_QUOTA_EXCEEDED) {
       break;
@@ -168,7 +161,7 @@ Coroutine<> TransactionCoordinator::Coordinate(std::shared_ptr<Call> call) {
     co_await SleepUntil(next);
   }
   queue_.Leave(&call->place);
-  sender_->parts().control->Cancel(call->timer);
+  parts_.control->Cancel(call->timer);
   Answer(call.get(), std::move(answer));
   co_return absl::OkStatus();
 }
@@ -180,20 +173,19 @@ Coroutine<> TransactionCoordinator::AwaitTurn(std::shared_ptr<Call> call, Monoto
     queue_.Join(&place, call->plan.parts[i], /*has_conflicted=*/false);
   }
   if (queue_.MustWait(place)) {
-    Executor& control = *sender_->parts().control;
-    const TimerId timer = control.PostAt(until, [call] { call->place.Wake(); });
+    const TimerId timer = parts_.control->PostAt(until, [call] { call->place.Wake(); });
     CO_TRY(Await([&](auto done) {
       place.on_turn = [done = std::move(done)]() mutable { done(absl::OkStatus()); };
     }));
-    control.Cancel(timer);
+    parts_.control->Cancel(timer);
   }
   co_return absl::OkStatus();
 }
 
 Coroutine<> TransactionCoordinator::AwaitKeyspaces(const Call* call) {
-  const MonotonicTime until = std::min(call->deadline, sender_->Now() + kAttemptsTime);
+  const MonotonicTime until = std::min(call->deadline, parts_.clock->Now() + kAttemptsTime);
   for (int round = 0;; ++round) {
-    const auto view = sender_->parts().view->Get();
+    const auto view = parts_.view->Get();
     for (const TransactionPlan::Part& part : call->plan.parts) {
       const kv::v1::Keyspace* const keyspace = view->group(part.group.value()).keyspace;
       if (keyspace != nullptr && ParentIdOf(*keyspace) != 0) {
@@ -209,7 +201,7 @@ Coroutine<> TransactionCoordinator::AwaitKeyspaces(const Call* call) {
     if (!call->plan.writes_other_keyspace || primary.decides_for_others()) {
       co_return absl::OkStatus();
     }
-    if (sender_->Now() + kMarkPause >= until) {
+    if (parts_.clock->Now() + kMarkPause >= until) {
       co_return MakeError(kv::v1::REASON_NO_LEADER, kv::v1::OUTCOME_NOT_DONE,
                           fmt::format("the first transaction that begins in {} and writes another "
                                       "keyspace needs the meta group, which does not answer",
@@ -218,22 +210,22 @@ Coroutine<> TransactionCoordinator::AwaitKeyspaces(const Call* call) {
     if (std::has_single_bit(static_cast<unsigned>(round + 1))) {
       internal::v1::ForwardedRequest request;
       request.mutable_mark_deciding()->set_keyspace_id(primary.keyspace_id());
-      sender_->TellMetaLeader(std::move(request));
+      parts_.partition_client->TellMetaLeader(std::move(request));
     }
-    co_await SleepUntil(sender_->Now() + kMarkPause);
+    co_await SleepUntil(parts_.clock->Now() + kMarkPause);
   }
 }
 
 Coroutine<uint64_t> TransactionCoordinator::TermOf(const Call* call) {
   CO_TRY(AwaitKeyspaces(call));
-  if (const uint64_t term = sender_->host().LedTerm(call->primary()); term != 0) {
+  if (const uint64_t term = parts_.host->LedTerm(call->primary()); term != 0) {
     co_return term;
   }
   // The replica's own refusal names the leader, and wakes a quiet group whose leader is gone.
   CO_TRY(Await<ReadAnswer>([&](auto done) {
-    sender_->host().Get(call->primary(), "", {.deadline = call->deadline}, std::move(done));
+    parts_.host->Get(call->primary(), "", {.deadline = call->deadline}, std::move(done));
   }));
-  co_return sender_->host().LedTerm(call->primary());
+  co_return parts_.host->LedTerm(call->primary());
 }
 
 Coroutine<WriteAnswer> TransactionCoordinator::Try(Call* call, uint64_t term) {
@@ -266,8 +258,8 @@ Coroutine<WriteAnswer> TransactionCoordinator::Try(Call* call, uint64_t term) {
     if (committed && parts[part].writes) {
       writers.push_back(part);
     } else {
-      scope_.Spawn(
-          sender_->Finish(parts[part].group, TransactionCommand::KIND_RELEASE, attempt.id));
+      scope_.Spawn(parts_.partition_client->Finish(parts[part].group,
+                                                   TransactionCommand::KIND_RELEASE, attempt.id));
     }
   }
   if (!writers.empty()) {
@@ -288,7 +280,8 @@ Coroutine<> TransactionCoordinator::Prepare(Attempt* attempt, size_t part) {
       PartitionClient::CommandOf(TransactionCommand::KIND_PREPARE, attempt->id);
   command.mutable_transaction()->set_began_us(attempt->call->began_us);
   *command.mutable_batch() = own.batch;
-  auto result = co_await sender_->Send(own.group, std::move(command), attempt->call->deadline);
+  auto result = co_await parts_.partition_client->Send(own.group, std::move(command),
+                                                       attempt->call->deadline);
   if (result.ok() ? !result->version().empty()
                   : OutcomeOf(result.status()) != kv::v1::OUTCOME_NOT_DONE) {
     attempt->locked.push_back(part);
@@ -343,7 +336,7 @@ Coroutine<WriteAnswer> TransactionCoordinator::Commit(Attempt* attempt) {
   call.may_commit = true;
   const CallOptions options{.deadline = call.deadline};
   auto answer = co_await Await<WriteAnswer>([&](auto done) {
-    sender_->host().Write(call.primary(), std::move(command), options, std::move(done));
+    parts_.host->Write(call.primary(), std::move(command), options, std::move(done));
   });
   call.may_commit = answer.ok() || OutcomeOf(answer.status()) != kv::v1::OUTCOME_NOT_DONE;
   for (size_t i = 0; i < finished.size() && (!answer.ok() || answer->repeated); ++i) {
@@ -359,8 +352,8 @@ Coroutine<> TransactionCoordinator::Resolve(Call* call, internal::v1::AttemptId 
                                             const TransactionPlan::Part* part,
                                             AppliedResult* result) {
   for (int round = 0;; ++round) {
-    const auto resolved = co_await sender_->Tell(part->group, TransactionCommand::KIND_RESOLVE,
-                                                 attempt, call->deadline);
+    const auto resolved = co_await parts_.partition_client->Tell(
+        part->group, TransactionCommand::KIND_RESOLVE, attempt, call->deadline);
     if (resolved.ok()) {
       for (const internal::v1::BatchStep& step : part->batch.steps()) {
         if (result != nullptr && WritesKey(step) && !step.has_touch()) {
@@ -371,7 +364,7 @@ Coroutine<> TransactionCoordinator::Resolve(Call* call, internal::v1::AttemptId 
       co_return absl::OkStatus();
     }
     queue_.Leave(&call->place);  // its keys in other partitions are free
-    const MonotonicTime next = AfterBackoff(round);
+    const MonotonicTime next = parts_.clock->Now() + kAttemptBackoff.JitteredDelay(round, random_);
     if (next >= call->deadline) {
       co_return MakeError(kv::v1::REASON_DEADLINE, kv::v1::OUTCOME_UNKNOWN,
                           fmt::format("the transaction is committed, but not yet applied in {}",
@@ -383,7 +376,7 @@ Coroutine<> TransactionCoordinator::Resolve(Call* call, internal::v1::AttemptId 
 
 // The first attempt's coordinator may have failed before it had resolved everything.
 Coroutine<> TransactionCoordinator::ResolveEarlier(Call* call) {
-  const TransactionRecords records = sender_->host().Transactions()[call->primary()];
+  const TransactionRecords records = parts_.host->Transactions()[call->primary()];
   for (const auto& [index, record] : records) {
     for (const TransactionPlan::Part& part : call->plan.parts) {
       if (std::ranges::count(record->transaction().writers(), part.group.value()) != 0) {

@@ -7,9 +7,9 @@
 
 #include "common/random.h"
 #include "server/runtime/metrics.h"
-#include "server/service/forwarding/partition_client.h"
 #include "server/service/transaction_plan.h"
 #include "server/transactions/finished_attempts.h"
+#include "server/transactions/transaction_parts.h"
 #include "server/transactions/transaction_queue.h"
 
 namespace quorate {
@@ -21,8 +21,8 @@ namespace quorate {
 // Transactions owns it. Run may be called on any thread; all else runs on the control loop.
 class TransactionCoordinator final : public TransactionRunner {
  public:
-  // `nonce` must differ at each start. The pointers must outlive it.
-  TransactionCoordinator(PartitionClient* sender, MetricsRegistry* metrics, uint64_t nonce);
+  // `nonce` must differ at each start.
+  TransactionCoordinator(const TransactionParts& parts, uint64_t nonce);
 
   void Run(TransactionPlan plan, MonotonicTime deadline, Callback<WriteAnswer> done) override;
 
@@ -54,9 +54,8 @@ class TransactionCoordinator final : public TransactionRunner {
   Coroutine<> ResolveEarlier(Call* call);
   // Returns TransactionCommand.began_us.
   [[nodiscard]] uint64_t BeganUs(const TransactionPlan& plan);
-  [[nodiscard]] MonotonicTime AfterBackoff(int round);
 
-  PartitionClient* const sender_;
+  const TransactionParts parts_;
   Counter& commits_;
   Counter& refusals_;
   Counter& failures_;

@@ -6,29 +6,29 @@ namespace quorate {
 
 using internal::v1::TransactionCommand;
 
-TransactionRecovery::TransactionRecovery(PartitionClient* sender, MetricsRegistry* metrics)
-    : sender_(sender),
-      unfinished_(metrics->GetGauge(
+TransactionRecovery::TransactionRecovery(const TransactionParts& parts)
+    : parts_(parts),
+      unfinished_(parts.metrics->GetGauge(
           {.name = "quorate_transactions_unfinished",
            .help = "Prepares and commit records in the partitions that this node leads."})),
-      oldest_lock_(metrics->GetGauge(
+      oldest_lock_(parts.metrics->GetGauge(
           {.name = "quorate_transaction_lock_age_seconds",
            .help = "Age of the oldest lock in the partitions that this node leads."})),
-      recovered_(metrics->GetCounter(
+      recovered_(parts.metrics->GetCounter(
           {.name = "quorate_transactions_recovered_total",
            .help = "Prepares and commit records that were finished without their coordinator."})),
-      scope_(sender->parts().control) {}
+      scope_(parts.control) {}
 
 internal::v1::StuckTransactions TransactionRecovery::Poll() {
-  const MonotonicTime now = sender_->Now();
+  const MonotonicTime now = parts_.clock->Now();
   const std::map<Key, Seen> before = std::exchange(seen_, {});
-  const std::map<GroupId, TransactionRecords> all = sender_->host().Transactions();
+  const std::map<GroupId, TransactionRecords> all = parts_.host->Transactions();
   internal::v1::StuckTransactions stuck;
   std::multimap<MonotonicTime, Key> due;  // by their last try, so that none starves another
   int64_t unfinished = 0;
   Duration oldest_lock{};
   for (const auto& [group, records] : all) {
-    const bool leads = sender_->host().LedTerm(group) != 0;
+    const bool leads = parts_.host->LedTerm(group) != 0;
     internal::v1::StuckTransactions::Partition* report = nullptr;
     for (const auto& [index, record] : records) {
       const Key key(group, index);
@@ -71,7 +71,7 @@ Coroutine<> TransactionRecovery::Try(Key key, TransactionCommand record) {
   recovered_.Add(status.ok() ? 1 : 0);
   if (const auto seen = seen_.find(key); seen != seen_.end()) {
     seen->second.running = false;
-    seen->second.tried = sender_->Now();
+    seen->second.tried = parts_.clock->Now();
     seen->second.why = what + std::string(status.message());
   }
   co_return status;
@@ -82,17 +82,18 @@ Coroutine<> TransactionRecovery::Finish(GroupId group, TransactionCommand record
   if (record.kind() == TransactionCommand::KIND_COMMIT) {
     CO_TRY(ForEachIndex(
         static_cast<size_t>(record.writers_size()), PartitionClient::kParallelMax, [&](size_t i) {
-          return sender_->Finish(GroupId(record.writers(static_cast<int>(i))),
-                                 TransactionCommand::KIND_RESOLVE, record.attempt());
+          return parts_.partition_client->Finish(GroupId(record.writers(static_cast<int>(i))),
+                                                 TransactionCommand::KIND_RESOLVE,
+                                                 record.attempt());
         }));
   } else {
-    CO_ASSIGN(
-        const internal::v1::AppliedResult primary,
-        sender_->Tell(GroupId(record.attempt().primary_group()), TransactionCommand::KIND_INQUIRE,
-                      record.attempt(), sender_->Now() + PartitionClient::kTimeout));
-    end = primary.existed() ? TransactionCommand::KIND_RESOLVE : end;
+    CO_ASSIGN(const internal::v1::AppliedResult primary,
+              parts_.partition_client->Tell(GroupId(record.attempt().primary_group()),
+                                            TransactionCommand::KIND_INQUIRE, record.attempt(),
+                                            parts_.clock->Now() + PartitionClient::kTimeout));
+    end = HasCommitRecord(primary) ? TransactionCommand::KIND_RESOLVE : end;
   }
-  co_return co_await sender_->Finish(group, end, record.attempt());
+  co_return co_await parts_.partition_client->Finish(group, end, record.attempt());
 }
 
 }  // namespace quorate

@@ -10,7 +10,7 @@
 
 #include "internal/v1/peer.pb.h"
 #include "server/runtime/metrics.h"
-#include "server/service/forwarding/partition_client.h"
+#include "server/transactions/transaction_parts.h"
 
 namespace quorate {
 
@@ -24,8 +24,7 @@ class TransactionRecovery {
   static constexpr Duration kFinishAfter = std::chrono::seconds(1);
   static constexpr Duration kStuckAfter = std::chrono::seconds(5);
 
-  // The pointers must outlive it.
-  TransactionRecovery(PartitionClient* sender, MetricsRegistry* metrics);
+  explicit TransactionRecovery(const TransactionParts& parts);
 
   // Starts finishing the records that are old enough, and returns those that are stuck.
   [[nodiscard]] internal::v1::StuckTransactions Poll();
@@ -44,7 +43,7 @@ class TransactionRecovery {
   Coroutine<> Try(Key key, internal::v1::TransactionCommand record);
   Coroutine<> Finish(GroupId group, internal::v1::TransactionCommand record);
 
-  PartitionClient* const sender_;
+  const TransactionParts parts_;
   Gauge& unfinished_;
   Gauge& oldest_lock_;
   Counter& recovered_;

@@ -16,32 +16,30 @@ constexpr Duration kStuckReportLasts = std::chrono::seconds(2);
 
 }  // namespace
 
-Transactions::Transactions(const Parts& parts)
-    : parts_(parts),
-      sender_(parts.forwarding, parts.host, parts.meta),
-      coordinator_(&sender_, parts.metrics, parts.nonce),
-      recovery_(&sender_, parts.metrics),
-      eraser_(&sender_, parts.membership) {}
+Transactions::Transactions(const TransactionParts& parts, const Membership* membership,
+                           uint64_t nonce)
+    : parts_(parts), coordinator_(parts, nonce), recovery_(parts), eraser_(parts, membership) {}
 
-void Transactions::Start() {
-  const ForwardingContext::Parts& parts = sender_.parts();
-  const MonotonicTime now = sender_.Now();
-  if (parts.view->Served().ok()) {
+void Transactions::Start(Executor* loop, const Clock* clock) {
+  poller_.Start(loop, clock, kTransactionPollInterval, [this] { Poll(); });
+}
+
+void Transactions::Poll() {
+  const MonotonicTime now = parts_.clock->Now();
+  if (parts_.view->Served().ok()) {
     ForwardedRequest report;
     *report.mutable_stuck() = recovery_.Poll();
     if (!report.stuck().partitions().empty()) {
-      sender_.TellMetaLeader(std::move(report));
+      parts_.partition_client->TellMetaLeader(std::move(report));
     }
     eraser_.Poll();
   }
   std::erase_if(reports_,
                 [now](const auto& each) { return now - each.second.heard > kStuckReportLasts; });
-  parts_.polls->PostAt(parts_.poll_clock->Now() + kTransactionPollInterval, [this] { Start(); });
 }
 
 void Transactions::Serve(const ForwardedRequest& request, MonotonicTime deadline,
                          Callback<ForwardedResponse> done) {
-  Executor& control = *sender_.parts().control;
   if (request.has_mark_deciding()) {
     internal::v1::ClusterCommand command;
     *command.mutable_mark_deciding() = request.mark_deciding();
@@ -51,9 +49,9 @@ void Transactions::Serve(const ForwardedRequest& request, MonotonicTime deadline
     return;
   }
   if (request.has_stuck()) {
-    control.Post([this, stuck = request.stuck()] {
+    parts_.control->Post([this, stuck = request.stuck()] {
       for (const auto& partition : stuck.partitions()) {
-        reports_[partition.group_id()] = {.stuck = partition, .heard = sender_.Now()};
+        reports_[partition.group_id()] = {.stuck = partition, .heard = parts_.clock->Now()};
       }
     });
     done(ForwardedResponse());
@@ -67,7 +65,7 @@ void Transactions::Serve(const ForwardedRequest& request, MonotonicTime deadline
   // If the attempt has stopped deciding, its commit precedes the inquiry in the log or is never
   // logged. If this node is not its coordinator, the inquiry is logged in a later term, and the
   // same holds for any commit that counts. So no record means that it is aborted.
-  control.Post([this, step = request.step(), deadline, done = std::move(done)]() mutable {
+  parts_.control->Post([this, step = request.step(), deadline, done = std::move(done)]() mutable {
     if (coordinator_.Decides(step.command().transaction().attempt())) {
       done(MakeError(kv::v1::REASON_CONFLICT, kv::v1::OUTCOME_NOT_DONE,
                      "its coordinator still waits for a partition"));
@@ -79,21 +77,21 @@ void Transactions::Serve(const ForwardedRequest& request, MonotonicTime deadline
 
 void Transactions::Log(const internal::v1::TransactionStep& step, MonotonicTime deadline,
                        Callback<ForwardedResponse> done) {
-  sender_.host().Write(GroupId(step.group_id()), step.command(), {.deadline = deadline},
-                       [done = std::move(done)](absl::StatusOr<WriteAnswer> written) mutable {
-                         if (!written.ok()) {
-                           done(written.status());
-                           return;
-                         }
-                         ForwardedResponse answer;
-                         *answer.mutable_step() = std::move(written->result);
-                         done(std::move(answer));
-                       });
+  parts_.host->Write(GroupId(step.group_id()), step.command(), {.deadline = deadline},
+                     [done = std::move(done)](absl::StatusOr<WriteAnswer> written) mutable {
+                       if (!written.ok()) {
+                         done(written.status());
+                         return;
+                       }
+                       ForwardedResponse answer;
+                       *answer.mutable_step() = std::move(written->result);
+                       done(std::move(answer));
+                     });
 }
 
 std::vector<kv::v1::Task> Transactions::Tasks() const {
   std::vector<kv::v1::Task> tasks = eraser_.Tasks();
-  const auto view = sender_.parts().view->Get();
+  const auto view = parts_.view->Get();
   for (const auto& [group, report] : reports_) {
     const GroupPlace place = view->group(group);
     if (place.keyspace == nullptr) {

@@ -6,9 +6,10 @@
 #include <utility>
 #include <vector>
 
-#include "server/service/forwarding/partition_client.h"
+#include "common/periodic_task.h"
 #include "server/transactions/keyspace_eraser.h"
 #include "server/transactions/transaction_coordinator.h"
+#include "server/transactions/transaction_parts.h"
 #include "server/transactions/transaction_recovery.h"
 
 namespace quorate {
@@ -19,24 +20,12 @@ namespace quorate {
 // The node owns it. Serve may be called on any thread; all else runs on the control loop.
 class Transactions final : public NodeRequestServer {
  public:
-  // The pointers must outlive it.
-  struct Parts {
-    ForwardingContext::Parts forwarding;
-    Executor* polls;  // the control loop itself, whose timers are not calls' deadlines
-    const Clock* poll_clock;
-    ReplicaHost* host;
-    const MetaClient* meta;
-    const Membership* membership;
-    MetricsRegistry* metrics;
-    uint64_t nonce;
-  };
+  // `membership` must outlive it. `nonce` must differ at each start.
+  Transactions(const TransactionParts& parts, const Membership* membership, uint64_t nonce);
 
-  explicit Transactions(const Parts& parts);
+  // Polls until `loop` stops. Pass the plain control loop and clock, not a CallDeadline.
+  void Start(Executor* loop, const Clock* clock);
 
-  // Polls until the loop stops.
-  void Start();
-
-  [[nodiscard]] PartitionClient* sender() { return &sender_; }
   [[nodiscard]] TransactionRunner* runner() { return &coordinator_; }
   void Serve(const internal::v1::ForwardedRequest& request, MonotonicTime deadline,
              Callback<internal::v1::ForwardedResponse> done) override;
@@ -49,15 +38,16 @@ class Transactions final : public NodeRequestServer {
     MonotonicTime heard;
   };
 
+  void Poll();
   void Log(const internal::v1::TransactionStep& step, MonotonicTime deadline,
            Callback<internal::v1::ForwardedResponse> done);
 
-  const Parts parts_;
-  PartitionClient sender_;
+  const TransactionParts parts_;
   TransactionCoordinator coordinator_;
   TransactionRecovery recovery_;
   KeyspaceEraser eraser_;
   std::map<uint64_t /*group*/, Report> reports_;
+  PeriodicTask poller_;
 };
 
 }  // namespace quorate

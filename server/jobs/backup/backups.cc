@@ -18,7 +18,7 @@
 namespace quorate {
 namespace {
 
-constexpr Duration kKeepPollInterval = std::chrono::seconds(1);
+constexpr Duration kRetentionPollInterval = std::chrono::seconds(1);
 // Steps end this much earlier than the call, so that it can name the one that failed.
 constexpr Duration kBulkAnswerMargin = std::chrono::milliseconds(100);
 
@@ -75,37 +75,41 @@ struct Backups::OpenCall {
 
 Backups::Backups(const Parts& parts)
     : parts_(parts),
-      sender_(parts.sender),
       random_(parts.seed),
-      reads_(sender_, parts.quorum, parts.data),
-      timers_(sender_),
-      scope_(sender_->parts().control) {}
+      reads_({.view = parts.view,
+              .host = parts.host,
+              .partition_client = parts.partition_client,
+              .quorum = parts.quorum,
+              .data = parts.data}),
+      timers_(parts.clock, parts.control, parts.meta, parts.partition_client),
+      scope_(parts.control) {}
 
-void Backups::Start() {
-  if (const auto view = sender_->parts().view->Served(); view.ok()) {
-    timers_.Poll(**view);
-  }
-  parts_.polls->PostAt(parts_.poll_clock->Now() + kKeepPollInterval, [this] { Start(); });
+void Backups::Start(Executor* loop, const Clock* clock) {
+  poller_.Start(loop, clock, kRetentionPollInterval, [this] {
+    if (const auto view = parts_.view->Served(); view.ok()) {
+      timers_.Poll(**view);
+    }
+  });
 }
 
 template <class Request, class Response>
 void Backups::Run(const CallContext& call, const Request& request, Reply<Response> reply) {
-  Executor& control = *sender_->parts().control;
   const MonotonicTime deadline =
-      DeadlineOf(call, kBulkAttemptMax / std::chrono::milliseconds(1), sender_->Now());
+      DeadlineOf(call, kBulkAttemptMax / std::chrono::milliseconds(1), parts_.clock->Now());
   const auto open = std::make_shared<OpenCall<Response>>(
       OpenCall<Response>{.reply = std::move(reply), .deadline = deadline});
   // The timer also fires when the node stops, after which no coroutine may get to answer.
-  open->timer = control.PostAt(deadline, [open] {
+  open->timer = parts_.control->PostAt(deadline, [open] {
     open->End(MakeError(kv::v1::REASON_DEADLINE, kv::v1::OUTCOME_UNKNOWN,
                         "the deadline passed before the partitions had answered"));
   });
-  control.Post([this, request, open]() mutable { scope_.Spawn(Answer(std::move(request), open)); });
+  parts_.control->Post(
+      [this, request, open]() mutable { scope_.Spawn(Answer(std::move(request), open)); });
 }
 
 template <class Request, class Response>
 Coroutine<> Backups::Answer(Request request, std::shared_ptr<OpenCall<Response>> call) {
-  const auto view = sender_->parts().view->Served();
+  const auto view = parts_.view->Served();
   absl::StatusOr<Response> answer = absl::CancelledError("");
   if (!view.ok()) {
     answer = view.status();
@@ -115,7 +119,7 @@ Coroutine<> Backups::Answer(Request request, std::shared_ptr<OpenCall<Response>>
   } else if (call->reply) {
     answer = co_await Serve(*view, std::move(request), call->deadline - kBulkAnswerMargin);
   }
-  sender_->parts().control->Cancel(call->timer);
+  parts_.control->Cancel(call->timer);
   call->End(std::move(answer));
   co_return absl::OkStatus();
 }
@@ -197,7 +201,7 @@ Coroutine<kv::v1::TakeSnapshotResponse> Backups::Serve(SharedView view,
       groups.emplace_back(placement.group_id());
     }
   }
-  SnapshotCoordinator snapshot(sender_, &random_, groups);
+  SnapshotCoordinator snapshot(parts_.clock, parts_.partition_client, &random_, groups);
   kv::v1::TakeSnapshotResponse response;
   CO_ASSIGN(*response.mutable_failure(), snapshot.Take(deadline));
   if (!response.failure().empty()) {
@@ -233,7 +237,8 @@ Coroutine<kv::v1::LoadRecordsResponse> Backups::Serve(SharedView view,
                         fmt::format("{} has reached its storage quota: raise it, and continue",
                                     RealName(request.keyspace())));
   }
-  co_return co_await LoadRecords(sender_, view, *place, std::move(request), deadline);
+  co_return co_await LoadRecords(parts_.partition_client, view, *place, std::move(request),
+                                 parts_.clock->WallNow(), deadline);
 }
 
 }  // namespace quorate

@@ -3,6 +3,7 @@
 
 #include <memory>
 
+#include "common/periodic_task.h"
 #include "common/random.h"
 #include "server/entry/admin_interface.h"
 #include "server/entry/admission_window.h"
@@ -19,9 +20,12 @@ class Backups {
  public:
   // The pointers must outlive it.
   struct Parts {
-    PartitionClient* sender;
-    Executor* polls;  // the control loop itself, whose timers are not calls' deadlines
-    const Clock* poll_clock;
+    const Clock* clock;
+    Executor* control;
+    const PublishedView* view;
+    ReplicaHost* host;
+    const MetaClient* meta;
+    PartitionClient* partition_client;
     Coordinator* quorum;
     const DataStore* data;
     uint64_t seed;
@@ -30,8 +34,8 @@ class Backups {
 
   explicit Backups(const Parts& parts);
 
-  // Polls until the loop stops. Call it on the control loop.
-  void Start();
+  // Polls until `loop` stops. Pass the plain control loop and clock, not a CallDeadline.
+  void Start(Executor* loop, const Clock* clock);
   [[nodiscard]] RecordReads* replica_reads() { return &reads_; }
 
   MethodHandler<kv::v1::ReadRecordsRequest> Handle;
@@ -57,11 +61,11 @@ class Backups {
                                                MonotonicTime deadline);
 
   const Parts parts_;
-  PartitionClient* const sender_;
   SeededRandom random_;
   RecordReads reads_;
   RetentionTimers timers_;
   CoroutineScope scope_;
+  PeriodicTask poller_;
 };
 
 }  // namespace quorate

@@ -104,9 +104,10 @@ Command MergesOf(const QuorumPartition& partition, WallMicros now_us, LoadRecord
 }
 
 // Lowers `loaded` to what the owner has.
-Coroutine<> LoadOwner(PartitionClient* sender, QuorumPartition::Owner owner, const Command* command,
-                      MonotonicTime deadline, uint64_t* loaded) {
-  const auto answer = co_await sender->SendToOwner(owner.node, owner.replica, *command, deadline);
+Coroutine<> LoadOwner(PartitionClient* partition_client, QuorumPartition::Owner owner,
+                      const Command* command, MonotonicTime deadline, uint64_t* loaded) {
+  const auto answer =
+      co_await partition_client->SendToOwner(owner.node, owner.replica, *command, deadline);
   if (!answer.ok() || answer->fenced()) {
     co_return MakeError(
         kv::v1::REASON_TOO_FEW_OWNERS, kv::v1::OUTCOME_UNKNOWN,
@@ -119,10 +120,10 @@ Coroutine<> LoadOwner(PartitionClient* sender, QuorumPartition::Owner owner, con
 
 }  // namespace
 
-Coroutine<kv::v1::LoadRecordsResponse> LoadRecords(PartitionClient* sender, SharedView view,
-                                                   GroupPlace place, LoadRecordsRequest request,
+Coroutine<kv::v1::LoadRecordsResponse> LoadRecords(PartitionClient* partition_client,
+                                                   SharedView view, GroupPlace place,
+                                                   LoadRecordsRequest request, WallMicros now_us,
                                                    MonotonicTime deadline) {
-  const WallMicros now_us = sender->parts().clock->WallNow();
   if (absl::Status status = AdoptRecords(place, now_us, &request); !status.ok()) {
     co_return status;
   }
@@ -133,15 +134,16 @@ Coroutine<kv::v1::LoadRecordsResponse> LoadRecords(PartitionClient* sender, Shar
     const Command command = MergesOf(partition, now_us, &request);
     loaded = partition.owners.empty() ? 0 : loaded;
     CO_TRY(ForEachIndex(partition.owners.size(), partition.owners.size(), [&](size_t i) {
-      return LoadOwner(sender, partition.owners[i], &command, deadline, &loaded);
+      return LoadOwner(partition_client, partition.owners[i], &command, deadline, &loaded);
     }));
   } else {
     Command command;
     command.mutable_load()->set_after(request.after());
     command.mutable_load()->set_through(request.through());
     command.mutable_load()->mutable_records()->Swap(request.mutable_records());
-    CO_ASSIGN(const internal::v1::AppliedResult result,
-              sender->Send(GroupId(place.placement->group_id()), std::move(command), deadline));
+    CO_ASSIGN(
+        const internal::v1::AppliedResult result,
+        partition_client->Send(GroupId(place.placement->group_id()), std::move(command), deadline));
     loaded = result.loaded();
   }
   kv::v1::LoadRecordsResponse response;

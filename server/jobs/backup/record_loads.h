@@ -9,11 +9,11 @@ namespace quorate {
 // Serves Admin.LoadRecords on any node. A raft partition logs the records through its leader. In a
 // quorum partition every owner must store them, so that any read finds them later.
 //
-// It runs on the control loop. `sender` must outlive it, and `place` points into `view`.
-Coroutine<kv::v1::LoadRecordsResponse> LoadRecords(PartitionClient* sender, SharedView view,
-                                                   GroupPlace place,
+// It runs on the control loop. `partition_client` must outlive it, and `place` points into `view`.
+Coroutine<kv::v1::LoadRecordsResponse> LoadRecords(PartitionClient* partition_client,
+                                                   SharedView view, GroupPlace place,
                                                    kv::v1::LoadRecordsRequest request,
-                                                   MonotonicTime deadline);
+                                                   WallMicros now_us, MonotonicTime deadline);
 
 }  // namespace quorate
 

@@ -59,7 +59,8 @@ Coroutine<RecordPage> RecordReads::Read(SharedView view, GroupPlace place,
   if (!IsQuorum(*place.keyspace)) {
     // An idle partition has not logged its time, against which a clone counts the ttls.
     if (request.cursor().era() == 0) {
-      CO_TRY(sender_->Send(GroupId(place.placement->group_id()), ProbeCommand(), deadline));
+      CO_TRY(parts_.partition_client->Send(GroupId(place.placement->group_id()), ProbeCommand(),
+                                           deadline));
     }
     co_return co_await ReadReplicas(place, ReplicaRequestOf(request), deadline);
   }
@@ -77,8 +78,8 @@ Coroutine<RecordPage> RecordReads::ReadReplicas(GroupPlace place, ReplicaRecords
   // This node's replica may be far behind. A copy must catch up with the leader, and a backup must
   // not begin at a position that is older than the other replicas' changes.
   const NodeId first = request.for_copy() || request.cursor().stamp() == 0
-                           ? sender_->host().LeaderOf(group)
-                           : sender_->parts().view->Get()->self();
+                           ? parts_.host->LeaderOf(group)
+                           : parts_.view->Get()->self();
   std::rotate(replicas.begin(),
               std::ranges::find(replicas, first.value(), &kv::v1::ReplicaRef::node_id),
               replicas.end());
@@ -91,7 +92,8 @@ Coroutine<RecordPage> RecordReads::ReadReplicas(GroupPlace place, ReplicaRecords
   bool lacks_history = false;
   for (const kv::v1::ReplicaRef& replica : replicas) {
     passed.mutable_records()->set_replica(replica.incarnation());
-    auto answer = co_await sender_->Ask(NodeId(replica.node_id()), passed, deadline);
+    auto answer =
+        co_await parts_.partition_client->Ask(NodeId(replica.node_id()), passed, deadline);
     if (answer.ok()) {
       co_return std::move(*answer->mutable_records());
     }
@@ -100,14 +102,14 @@ Coroutine<RecordPage> RecordReads::ReadReplicas(GroupPlace place, ReplicaRecords
     why += "; " + std::string(answer.status().message());
   }
   if (lacks_history && !has_probed) {  // a replica begins its history with its next entry
-    CO_TRY(sender_->Send(group, ProbeCommand(), deadline));
+    CO_TRY(parts_.partition_client->Send(group, ProbeCommand(), deadline));
     co_return co_await ReadReplicas(place, std::move(request), deadline, /*has_probed=*/true);
   }
   // A minority may be cut off, and have nothing but an older history.
   const bool is_gap = 2 * gaps > replicas.size();
-  co_return MakeError(is_gap ? kv::v1::REASON_CHANGES_GONE : kReplicaIsBehind,
-                      kv::v1::OUTCOME_NOT_DONE,
-                      fmt::format("{} cannot be read{}", sender_->NameOf(group), why));
+  co_return MakeError(
+      is_gap ? kv::v1::REASON_CHANGES_GONE : kReplicaIsBehind, kv::v1::OUTCOME_NOT_DONE,
+      fmt::format("{} cannot be read{}", parts_.partition_client->NameOf(group), why));
 }
 
 Coroutine<RecordPage> RecordReads::ReadOwners(QuorumPartition partition, ReadRecordsRequest request,
@@ -118,12 +120,13 @@ Coroutine<RecordPage> RecordReads::ReadOwners(QuorumPartition partition, ReadRec
                         .bytes_max = request.page_bytes(),
                         .reading_max = kOwnerPageTime};
   auto keys = co_await Await<PageAnswer>(
-      [&](auto done) { quorum_->ReadPage(partition, query, deadline, std::move(done)); });
+      [&](auto done) { parts_.quorum->ReadPage(partition, query, deadline, std::move(done)); });
   if (!keys.ok() || !keys->stand_ins.empty()) {
     co_return MakeError(
         kReplicaIsBehind, kv::v1::OUTCOME_NOT_DONE,
         fmt::format("a backup of {} needs {} of its owners: {}",
-                    sender_->NameOf(GroupId(partition.group)), partition.read_quorum,
+                    parts_.partition_client->NameOf(GroupId(partition.group)),
+                    partition.read_quorum,
                     keys.ok() ? "too few answer" : std::string(keys.status().message())));
   }
   RecordPage page;
@@ -147,7 +150,7 @@ Coroutine<RecordPage> RecordReads::ReadOwners(QuorumPartition partition, ReadRec
 void RecordReads::Serve(const ForwardedRequest& request, MonotonicTime /*deadline*/,
                         Callback<ForwardedResponse> done) {
   // Its replicas have stopped, and would be taken for idle ones.
-  if (const absl::Status health = sender_->host().StoreHealth(); !health.ok()) {
+  if (const absl::Status health = parts_.host->StoreHealth(); !health.ok()) {
     done(MakeError(kv::v1::REASON_STORE_POISONED, kv::v1::OUTCOME_NOT_DONE,
                    "its store has failed: " + std::string(health.message())));
     return;
@@ -160,9 +163,9 @@ void RecordReads::Serve(const ForwardedRequest& request, MonotonicTime /*deadlin
                    "it is busy with other backups or copies"));
     return;
   }
-  sender_->host().ReadChanges(
+  parts_.host->ReadChanges(
       [this, reading, read = request.records(), done = std::move(done)]() mutable {
-        auto page = ReadReplicaRecords(*data_, read);
+        auto page = ReadReplicaRecords(*parts_.data, read);
         --*reading;
         ForwardedResponse answer;
         if (page.ok()) {

@@ -20,8 +20,15 @@ class RecordReads final : public NodeRequestServer {
   static constexpr size_t kCopyReadsMax = 64;
 
   // The pointers must outlive it, and `data` the replica host.
-  RecordReads(PartitionClient* sender, Coordinator* quorum, const DataStore* data)
-      : sender_(sender), quorum_(quorum), data_(data) {}
+  struct Parts {
+    const PublishedView* view;
+    ReplicaHost* host;
+    PartitionClient* partition_client;
+    Coordinator* quorum;
+    const DataStore* data;
+  };
+
+  explicit RecordReads(const Parts& parts) : parts_(parts) {}
 
   // `place` points into `view`.
   Coroutine<kv::v1::RecordPage> Read(SharedView view, GroupPlace place,
@@ -42,9 +49,7 @@ class RecordReads final : public NodeRequestServer {
                                            kv::v1::ReadRecordsRequest request,
                                            MonotonicTime deadline);
 
-  PartitionClient* const sender_;
-  Coordinator* const quorum_;
-  const DataStore* const data_;
+  const Parts parts_;
   std::atomic<size_t> backup_reads_{0};
   std::atomic<size_t> copy_reads_{0};
 };

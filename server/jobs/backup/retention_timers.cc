@@ -8,7 +8,7 @@
 namespace quorate {
 
 void RetentionTimers::Poll(const ClusterView& view) {
-  const MonotonicTime now = sender_->Now();
+  const MonotonicTime now = clock_->Now();
   const std::map<Key, Timer> before = std::exchange(timers_, {});
   std::vector<internal::v1::ClusterCommand> due;
   const auto time = [&](const Key& key, uint64_t keep_ms) {
@@ -32,14 +32,14 @@ void RetentionTimers::Poll(const ClusterView& view) {
       time({keyspace.keyspace_id(), job.job_id()}, job.keep_ms());
     }
   }
-  if (!due.empty() && scope_.empty() && sender_->meta().IsLedHere()) {
+  if (!due.empty() && scope_.empty() && meta_->IsLedHere()) {
     scope_.Spawn(Propose(std::move(due)));
   }
 }
 
 Coroutine<> RetentionTimers::Propose(std::vector<internal::v1::ClusterCommand> commands) {
   for (internal::v1::ClusterCommand& command : commands) {
-    CO_TRY(sender_->Propose(std::move(command)));
+    CO_TRY(partition_client_->Propose(std::move(command)));
   }
   co_return absl::OkStatus();
 }

@@ -16,9 +16,10 @@ namespace quorate {
 // The Backups object owns it. It runs on the control loop.
 class RetentionTimers {
  public:
-  // `sender` must outlive it.
-  explicit RetentionTimers(PartitionClient* sender)
-      : sender_(sender), scope_(sender->parts().control) {}
+  // The pointers must outlive it.
+  RetentionTimers(const Clock* clock, Executor* control, const MetaClient* meta,
+                  PartitionClient* partition_client)
+      : clock_(clock), meta_(meta), partition_client_(partition_client), scope_(control) {}
 
   void Poll(const ClusterView& view);
 
@@ -32,7 +33,9 @@ class RetentionTimers {
 
   Coroutine<> Propose(std::vector<internal::v1::ClusterCommand> commands);
 
-  PartitionClient* const sender_;
+  const Clock* const clock_;
+  const MetaClient* const meta_;
+  PartitionClient* const partition_client_;
   std::map<Key, Timer> timers_;
   CoroutineScope scope_;
 };

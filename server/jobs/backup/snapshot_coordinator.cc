@@ -5,7 +5,7 @@
 #include <functional>
 #include <utility>
 
-#include "common/random.h"
+#include "common/backoff.h"
 #include "fmt/format.h"
 #include "server/replication/raft_groups/write_pause.h"
 
@@ -18,15 +18,15 @@ constexpr size_t kStepsAtOnceMax = 1024;
 constexpr Duration kProbeTimeout = std::chrono::seconds(10);
 // Long enough for the recovery of a transaction whose coordinator has crashed.
 constexpr Duration kSettleMax = std::chrono::milliseconds(1500);
-constexpr Duration kSettlePause = std::chrono::milliseconds(2);
-constexpr Duration kSnapshotBackoffFirst = std::chrono::milliseconds(200);
+constexpr Backoff kSettleBackoff{std::chrono::milliseconds(2), std::chrono::milliseconds(128)};
+constexpr Backoff kSnapshotBackoff{std::chrono::milliseconds(200), std::chrono::milliseconds(3200)};
 constexpr size_t kSlowestNamed = 3;
 
 }  // namespace
 
-SnapshotCoordinator::SnapshotCoordinator(PartitionClient* sender, Random* random,
-                                         const std::vector<GroupId>& groups)
-    : sender_(sender), random_(random) {
+SnapshotCoordinator::SnapshotCoordinator(const Clock* clock, PartitionClient* partition_client,
+                                         Random* random, const std::vector<GroupId>& groups)
+    : clock_(clock), partition_client_(partition_client), random_(random) {
   for (const GroupId group : groups) {
     partitions_.push_back({.group = group});
   }
@@ -43,8 +43,7 @@ Coroutine<std::string> SnapshotCoordinator::Take(MonotonicTime deadline) {
     if (taken.ok()) {
       co_return std::string();
     }
-    const Duration most = kSnapshotBackoffFirst * (1 << attempt);
-    const MonotonicTime next = sender_->Now() + UniformDuration(*random_, most / 2, most);
+    const MonotonicTime next = clock_->Now() + kSnapshotBackoff.JitteredDelay(attempt, *random_);
     if (attempt + 1 == kAttemptsMax || next >= deadline) {
       co_return fmt::format("{} attempts at a snapshot failed; the last one at {}", attempt + 1,
                             std::string(taken.message()));
@@ -70,19 +69,19 @@ Coroutine<> SnapshotCoordinator::Attempt() {
 }
 
 Coroutine<> SnapshotCoordinator::Settle() {
-  const MonotonicTime until = sender_->Now() + kSettleMax;
+  const MonotonicTime until = clock_->Now() + kSettleMax;
   for (int round = 0;; ++round) {
     CO_TRY(Round(PauseCommand::KIND_SETTLE, WritePause::kLongest));
     const absl::Status settled = CheckNoIntent();
-    if (settled.ok() || sender_->Now() >= until) {
+    if (settled.ok() || clock_->Now() >= until) {
       co_return settled;
     }
-    co_await SleepUntil(sender_->Now() + kSettlePause * (1 << std::min(round, 6)));
+    co_await SleepUntil(clock_->Now() + kSettleBackoff.Delay(round));
   }
 }
 
 Coroutine<> SnapshotCoordinator::Round(Kind kind, Duration timeout) {
-  const MonotonicTime deadline = sender_->Now() + timeout;
+  const MonotonicTime deadline = clock_->Now() + timeout;
   CO_TRY(ForEachIndex(partitions_.size(), kStepsAtOnceMax,
                       [&](size_t i) { return Step(&partitions_[i], kind, deadline); }));
   for (const Partition& partition : partitions_) {
@@ -96,16 +95,17 @@ Coroutine<> SnapshotCoordinator::Round(Kind kind, Duration timeout) {
 Coroutine<> SnapshotCoordinator::Step(Partition* partition, Kind kind, MonotonicTime deadline) {
   internal::v1::Command command;
   command.mutable_pause()->set_kind(kind);
-  const MonotonicTime began = sender_->Now();
-  partition->answer = co_await sender_->Send(partition->group, std::move(command), deadline);
-  partition->took = sender_->Now() - began;
+  const MonotonicTime began = clock_->Now();
+  partition->answer =
+      co_await partition_client_->Send(partition->group, std::move(command), deadline);
+  partition->took = clock_->Now() - began;
   co_return absl::OkStatus();
 }
 
 absl::Status SnapshotCoordinator::CheckNoIntent() const {
   for (const Partition& partition : partitions_) {
-    if (partition.answer->existed()) {
-      return absl::UnavailableError(sender_->NameOf(partition.group) +
+    if (HasIntent(*partition.answer)) {
+      return absl::UnavailableError(partition_client_->NameOf(partition.group) +
                                     ": it has an unfinished transaction; see `kvctl tasks`");
     }
   }
@@ -116,7 +116,7 @@ absl::Status SnapshotCoordinator::CheckUnchanged() const {
   for (const Partition& partition : partitions_) {
     if (partition.answer->index() != partition.held.index() + 1 ||
         partition.answer->position().era() != partition.held.position().era()) {
-      return absl::UnavailableError(sender_->NameOf(partition.group) +
+      return absl::UnavailableError(partition_client_->NameOf(partition.group) +
                                     ": it went on before all others had paused");
     }
   }
@@ -134,7 +134,8 @@ std::string SnapshotCoordinator::SlowestText() const {
   std::string text;
   for (auto each = times.begin(); each != end; ++each) {
     text += fmt::format("{} {} ({} ms)", text.empty() ? ". The slowest were" : ",",
-                        sender_->NameOf(each->second), each->first / std::chrono::milliseconds(1));
+                        partition_client_->NameOf(each->second),
+                        each->first / std::chrono::milliseconds(1));
   }
   return text;
 }

@@ -18,7 +18,8 @@ class SnapshotCoordinator {
   static constexpr int kAttemptsMax = 5;
 
   // The pointers must outlive it.
-  SnapshotCoordinator(PartitionClient* sender, Random* random, const std::vector<GroupId>& groups);
+  SnapshotCoordinator(const Clock* clock, PartitionClient* partition_client, Random* random,
+                      const std::vector<GroupId>& groups);
 
   // Returns an error, having paused nothing, if a partition has no leader. Otherwise returns an
   // empty string on success, or why the last attempt failed.
@@ -49,7 +50,8 @@ class SnapshotCoordinator {
   [[nodiscard]] absl::Status CheckUnchanged() const;
   [[nodiscard]] std::string SlowestText() const;
 
-  PartitionClient* const sender_;
+  const Clock* const clock_;
+  PartitionClient* const partition_client_;
   Random* const random_;
   std::vector<Partition> partitions_;
 };

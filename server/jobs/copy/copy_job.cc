@@ -5,6 +5,7 @@
 #include <chrono>
 #include <utility>
 
+#include "common/backoff.h"
 #include "fmt/format.h"
 #include "proto/error_detail.h"
 #include "server/cluster/state/cluster_state_copy.h"
@@ -32,10 +33,11 @@ constexpr Duration kCopyStuckAfter = seconds(30);
 constexpr const char* kAlteredFirst =
     "all nodes must first confirm on_partition = strict and durability = fsync";
 constexpr const char* kCopyingKeys = "its keys are being copied";
-
-Duration CopyBackoff(Duration first, int failures, Duration most) {
-  return std::min(most, first * (1 << std::min(failures, 10)));
-}
+constexpr Backoff kRoundBackoff{milliseconds(10), seconds(1)};
+constexpr Backoff kFenceBackoff{seconds(1), seconds(60)};
+constexpr Backoff kViewPollBackoff{milliseconds(1), milliseconds(100)};
+constexpr Backoff kFailureBackoff{milliseconds(10), milliseconds(500)};
+constexpr Backoff kStepBackoff{milliseconds(2), milliseconds(100)};
 
 Duration FenceTimeOf(const kv::v1::Keyspace& source, const kv::v1::Keyspace& target) {
   return kFenceTime + kFenceTimeOfGroup * (source.partitions_size() + target.partitions_size());
@@ -58,15 +60,15 @@ bool AnyIsOpen(const SourceReader::Answers& targets) {
 
 }  // namespace
 
-CopyJob::CopyJob(const Parts& parts, const kv::v1::Keyspace& keyspace)
+CopyJob::CopyJob(const Parts& parts, ByteRate* rate, const kv::v1::Keyspace& keyspace)
     : parts_(parts),
-      sender_(parts.sender),
+      rate_(rate),
       keyspace_id_(keyspace.keyspace_id()),
       target_id_(keyspace.copy().target_id()),
       may_be_open_(keyspace.copy().recovered() && target_id_ != 0),
-      began_(sender_->Now()),
+      began_(parts_.clock->Now()),
       progress_at_(began_),
-      scope_(sender_->parts().control) {
+      scope_(parts_.control) {
   LogInfo("copy/runs", {{"keyspace", keyspace.name()},
                         {"partitions", keyspace.copy().to().partitions()},
                         {"is_cancelled", target_id_ == 0 && !keyspace.copy().cut_over()}});
@@ -74,7 +76,7 @@ CopyJob::CopyJob(const Parts& parts, const kv::v1::Keyspace& keyspace)
 }
 
 void CopyJob::Describe(kv::v1::Task* task) const {
-  const MonotonicTime now = sender_->Now();
+  const MonotonicTime now = parts_.clock->Now();
   task->set_age_ms(static_cast<uint64_t>((now - began_) / milliseconds(1)));
   task->set_idle_ms(static_cast<uint64_t>((now - progress_at_) / milliseconds(1)));
   task->set_stuck(now - progress_at_ >= kCopyStuckAfter);
@@ -98,13 +100,13 @@ Coroutine<> CopyJob::Run() {
     attempts = progress_at_ == progress_before ? attempts + 1 : 0;
     // Only the next round lifts a fence.
     if (!status.ok() && fences == failed_fences_) {
-      co_await SleepUntil(sender_->Now() + CopyBackoff(milliseconds(10), attempts, seconds(1)));
+      co_await SleepUntil(parts_.clock->Now() + kRoundBackoff.Delay(attempts));
     }
   }
 }
 
 absl::StatusOr<CopyJob::Sides> CopyJob::Now() const {
-  Sides sides{.view = sender_->parts().view->Get()};
+  Sides sides{.view = parts_.view->Get()};
   sides.source = FindKeyspaceById(sides.view->state(), keyspace_id_);
   if (sides.source == nullptr || sides.source->copy().round() != round_) {
     return MakeError(kv::v1::REASON_STALE_EPOCH, kv::v1::OUTCOME_NOT_DONE,
@@ -125,7 +127,7 @@ absl::StatusOr<CopyJob::Sides> CopyJob::WhileTargetIsGood() const {
 }
 
 Coroutine<> CopyJob::Attempt() {
-  const SharedView view = sender_->parts().view->Get();
+  const SharedView view = parts_.view->Get();
   const kv::v1::Keyspace* const keyspace = FindKeyspaceById(view->state(), keyspace_id_);
   if (keyspace == nullptr || !keyspace->has_copy() ||
       (keyspace->copy().target_id() != target_id_ && !keyspace->copy().cut_over())) {
@@ -168,30 +170,30 @@ Coroutine<> CopyJob::CopyAndCutOver() {
       CopyCommand settle;
       settle.set_kind(CopyCommand::KIND_SETTLE);
       Answers answers;
-      settled =
-          co_await TellAll(MembersOf(*sides->view, *sides->source, 0, kPartitionsMax), settle,
-                           sender_->Now() + FenceTimeOf(*sides->source, *sides->target), &answers);
+      settled = co_await TellAll(MembersOf(*sides->view, *sides->source, 0, kPartitionsMax), settle,
+                                 parts_.clock->Now() + FenceTimeOf(*sides->source, *sides->target),
+                                 &answers);
       NoteFence(settled);
     }
   }
   if (!sides.ok()) {
     co_return sides.status();
   }
-  const MonotonicTime fenced_at = sender_->Now();
+  const MonotonicTime fenced_at = parts_.clock->Now();
   absl::Status status = co_await FenceAndLoad(*sides);
   if (status.ok()) {
     status = co_await Propose(CopyStepOf(CopyStep::KIND_CUT_OVER, *sides->source));
   }
   NoteFence(status);
   LogInfo("copy/fenced", {{"keyspace", sides->source->name()},
-                          {"ms", (sender_->Now() - fenced_at) / milliseconds(1)},
+                          {"ms", (parts_.clock->Now() - fenced_at) / milliseconds(1)},
                           {"error", std::string(status.message())}});
   co_return status;
 }
 
 void CopyJob::NoteFence(const absl::Status& status) {
   if (!status.ok()) {
-    next_fence_ = sender_->Now() + CopyBackoff(seconds(1), failed_fences_++, seconds(60));
+    next_fence_ = parts_.clock->Now() + kFenceBackoff.Delay(failed_fences_++);
     waits_for_ = "the cutover failed, and is tried again: " + std::string(status.message());
   }
 }
@@ -202,7 +204,7 @@ Coroutine<> CopyJob::CatchUp() {
     if (!sides.ok()) {
       co_return sides.status();
     }
-    const MonotonicTime began = sender_->Now();
+    const MonotonicTime began = parts_.clock->Now();
     absl::Status status = absl::UnavailableError(kAlteredFirst);
     if (!sides->source->has_change()) {
       waits_for_ = waits_for_.empty() || waits_for_ == kAlteredFirst ? kCopyingKeys : waits_for_;
@@ -213,7 +215,7 @@ Coroutine<> CopyJob::CatchUp() {
       continue;
     }
     failures_ = 0;
-    const Duration took = sender_->Now() - began;
+    const Duration took = parts_.clock->Now() - began;
     const bool is_complete = std::ranges::all_of(streams_, &Stream::caught_up);
     // On a slow link or disk no pass is short. Then it is enough that they have stopped shrinking.
     const bool is_near =
@@ -221,11 +223,11 @@ Coroutine<> CopyJob::CatchUp() {
         (took <= kShortPass ||
          (took > before / 10 * 9 && 2 * took < FenceTimeOf(*sides->source, *sides->target)));
     before = is_complete ? took : Duration::max();
-    if (is_near && sender_->Now() >= next_fence_) {
+    if (is_near && parts_.clock->Now() >= next_fence_) {
       co_return absl::OkStatus();
     }
     if (is_near) {
-      co_await SleepUntil(std::min(next_fence_, sender_->Now() + kShortPass));
+      co_await SleepUntil(std::min(next_fence_, parts_.clock->Now() + kShortPass));
     } else if (std::ranges::all_of(streams_,
                                    [](const Stream& each) { return each.loaded.keys_done(); })) {
       waits_for_ =
@@ -238,7 +240,7 @@ Coroutine<> CopyJob::CatchUp() {
 }
 
 Coroutine<> CopyJob::FenceAndLoad(Sides sides) {
-  const MonotonicTime deadline = sender_->Now() + FenceTimeOf(*sides.source, *sides.target);
+  const MonotonicTime deadline = parts_.clock->Now() + FenceTimeOf(*sides.source, *sides.target);
   CopyCommand fence;
   fence.set_kind(CopyCommand::KIND_FENCE);
   fence.set_request_bytes_max(CarriedBytesMax(*sides.source, *sides.target));
@@ -256,7 +258,7 @@ Coroutine<> CopyJob::BeginAgain() {
       co_return sides.ok() ? absl::UnavailableError("the meta group has a new leader")
                            : sides.status();
     }
-    auto command = PlanCopy(*sides->view, *parts_.liveness, report->observed, sender_->Now(),
+    auto command = PlanCopy(*sides->view, *parts_.liveness, report->observed, parts_.clock->Now(),
                             *sides->source, sides->source->copy().to());
     if (command.ok()) {
       LogWarning("copy/begins_again", {{"keyspace", sides->source->name()}, {"why", waits_for_}});
@@ -278,10 +280,9 @@ Coroutine<> CopyJob::Propose(CopyStep::Kind kind) {
 }
 
 Coroutine<> CopyJob::Propose(internal::v1::ClusterCommand command) {
-  CO_TRY(sender_->Propose(std::move(command), kFenceTime));
+  CO_TRY(parts_.partition_client->Propose(std::move(command), kFenceTime));
   for (int polls = 0; Now().ok(); ++polls) {
-    co_await SleepUntil(sender_->Now() +
-                        CopyBackoff(milliseconds(1), polls / 8, milliseconds(100)));
+    co_await SleepUntil(parts_.clock->Now() + kViewPollBackoff.Delay(polls / 8));
   }
   ++round_;
   co_return absl::OkStatus();
@@ -295,8 +296,7 @@ Coroutine<> CopyJob::AfterFailure(absl::Status error) {
     co_return error;
   }
   waits_for_ = std::string(error.message());
-  co_await SleepUntil(sender_->Now() +
-                      CopyBackoff(milliseconds(10), failures_++, milliseconds(500)));
+  co_await SleepUntil(parts_.clock->Now() + kFailureBackoff.Delay(failures_++));
   co_return absl::OkStatus();
 }
 
@@ -330,8 +330,9 @@ Coroutine<CopyJob::Answers> CopyJob::TellUntilDone(CopyCommand::Kind kind) {
       co_return sides.status();
     }
     const kv::v1::Keyspace& keyspace = inquires ? *sides->target : *sides->source;
-    const absl::Status told = co_await TellAll(MembersOf(*sides->view, keyspace, 0, kPartitionsMax),
-                                               step, sender_->Now() + kCopyStepTimeout, &answers);
+    const absl::Status told =
+        co_await TellAll(MembersOf(*sides->view, keyspace, 0, kPartitionsMax), step,
+                         parts_.clock->Now() + kCopyStepTimeout, &answers);
     if (told.ok() || (inquires && AnyIsOpen(answers))) {
       co_return answers;
     }
@@ -352,16 +353,16 @@ Coroutine<> CopyJob::TellAll(std::vector<Member> members, CopyCommand step, Mono
 
 Coroutine<> CopyJob::Tell(Member member, const CopyCommand* step, MonotonicTime deadline,
                           Answers* answers, absl::Status* error) {
-  const MonotonicTime until = std::min(deadline, sender_->Now() + kStepRepeatsFor);
+  const MonotonicTime until = std::min(deadline, parts_.clock->Now() + kStepRepeatsFor);
   for (int failures = 0;; ++failures) {
     internal::v1::Command command;
     *command.mutable_copy() = *step;
-    auto sent = member.node.IsZero() ? sender_->Send(member.group, std::move(command), deadline)
-                                     : sender_->SendToOwner(member.node, OwnerOfGroup(member.group),
-                                                            std::move(command), deadline);
+    auto sent = member.node.IsZero()
+                    ? parts_.partition_client->Send(member.group, std::move(command), deadline)
+                    : parts_.partition_client->SendToOwner(member.node, OwnerOfGroup(member.group),
+                                                           std::move(command), deadline);
     auto answer = co_await sent;
-    const MonotonicTime next =
-        sender_->Now() + CopyBackoff(milliseconds(2), failures, milliseconds(100));
+    const MonotonicTime next = parts_.clock->Now() + kStepBackoff.Delay(failures);
     if (answer.ok()) {
       answers->emplace(member.group, *std::move(answer));
       co_return absl::OkStatus();

@@ -24,16 +24,18 @@ class CopyJob {
  public:
   // These must outlive it.
   struct Parts {
-    PartitionClient* sender;
+    const Clock* clock;
+    Executor* control;
+    const PublishedView* view;
+    PartitionClient* partition_client;
     RecordReads* reads;
     const Membership* membership;
     const Liveness* liveness;
-    ByteRate* rate;
     const Pressure* pressure;
   };
 
-  // Starts at once.
-  CopyJob(const Parts& parts, const kv::v1::Keyspace& keyspace);
+  // Starts at once. All jobs share `rate`, which must outlive them.
+  CopyJob(const Parts& parts, ByteRate* rate, const kv::v1::Keyspace& keyspace);
 
   // Returns false if the copy was cancelled or has another target. The job must then be replaced.
   [[nodiscard]] bool Runs(const kv::v1::KeyspaceCopy& copy) const {
@@ -112,7 +114,7 @@ class CopyJob {
                                                               const Answers& fences) const;
 
   const Parts parts_;
-  PartitionClient* const sender_;
+  ByteRate* const rate_;
   const uint64_t keyspace_id_;
   const uint64_t target_id_;  // when it was started; may be 0
   uint64_t round_ = 0;

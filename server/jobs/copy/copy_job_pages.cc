@@ -79,7 +79,9 @@ void CopyJob::StartStreams(const Sides& sides, const Answers& targets) {
       start.clear_next_key();
       start.clear_keys_done();
     }
-    streams_.push_back({.reader = SourceReader({sender_, parts_.reads}, start), .loaded = start});
+    streams_.push_back(
+        {.reader = SourceReader({parts_.clock, parts_.partition_client, parts_.reads}, start),
+         .loaded = start});
   }
 }
 
@@ -96,12 +98,13 @@ Coroutine<> CopyJob::CopyPages(Sides sides, Stream* stream, const Answers* fence
   stream->caught_up = false;
   for (int page = 0; !stream->caught_up && (page < kPagesInPass || fences != nullptr); ++page) {
     if (fences == nullptr) {
-      co_await SleepUntil(stream->trickles ? sender_->Now() : parts_.rate->free_at());
-      deadline = std::max(deadline, sender_->Now() + kCopyStepTimeout);
+      co_await SleepUntil(stream->trickles ? parts_.clock->Now() : rate_->free_at());
+      deadline = std::max(deadline, parts_.clock->Now() + kCopyStepTimeout);
     }
     const absl::Status copied = co_await CopyPage(sides, stream, fences, deadline);
     if (!copied.ok()) {
-      stream->reader = SourceReader({sender_, parts_.reads}, stream->loaded);
+      stream->reader =
+          SourceReader({parts_.clock, parts_.partition_client, parts_.reads}, stream->loaded);
       co_return copied;
     }
   }
@@ -144,8 +147,8 @@ Coroutine<> CopyJob::CopyPage(Sides sides, Stream* stream, const Answers* fences
   stream->trickles = stream->reader.cursor().keys_done() && bytes < kTrickleBytes;
   // The changes are not slowed down, or a copy might never catch up with the writes.
   const uint32_t slowdown = stream->loaded.keys_done() ? 1 : parts_.pressure->bulk_slowdown();
-  parts_.rate->Spend(bytes * (IsQuorum(target) ? target.policy().replicas() : 1) * slowdown,
-                     sender_->Now());
+  rate_->Spend(bytes * (IsQuorum(target) ? target.policy().replicas() : 1) * slowdown,
+               parts_.clock->Now());
   for (kv::v1::StoredRecord& record : *page.mutable_records()) {
     const uint32_t to =
         PartitionOfKey(record.key(), RoutingRuleOf(target), target.policy().partitions());
@@ -158,7 +161,7 @@ Coroutine<> CopyJob::CopyPage(Sides sides, Stream* stream, const Answers* fences
   }));
   if (!stream->loaded.keys_done()) {
     loaded_bytes_ += bytes;
-    progress_at_ = sender_->Now();
+    progress_at_ = parts_.clock->Now();
   }
   stream->loaded = stream->reader.cursor();
   stream->caught_up = !page.more();
@@ -180,8 +183,8 @@ internal::v1::CarriedRequests CopyJob::RequestsToCarry(const Sides& sides, uint3
   // An owner that has joined since has none of that, nor has one that an earlier version filled.
   // So all ids from before this copy count as evicted too.
   if (IsQuorum(*sides.source) && !IsQuorum(*sides.target) && sides.source->generation() != 0) {
-    const WallMicros began_us = sender_->parts().clock->WallNow() -
-                                (sender_->Now() - began_) / std::chrono::microseconds(1);
+    const WallMicros began_us =
+        parts_.clock->WallNow() - (parts_.clock->Now() - began_) / std::chrono::microseconds(1);
     carried.add_forgotten()->set_last_us(static_cast<uint64_t>(std::max<WallMicros>(began_us, 0)));
   }
   return carried;
@@ -191,8 +194,7 @@ absl::Status CopyJob::Convert(const Sides& sides, const SourceReader& reader,
                               kv::v1::RecordPage* page, CopyCommand* load) const {
   const bool from_quorum = IsQuorum(*sides.source);
   const bool to_quorum = IsQuorum(*sides.target);
-  const auto wall_us =
-      static_cast<uint64_t>(std::max<WallMicros>(sender_->parts().clock->WallNow(), 1));
+  const auto wall_us = static_cast<uint64_t>(std::max<WallMicros>(parts_.clock->WallNow(), 1));
   const uint64_t source_us = from_quorum ? wall_us : reader.GroupTimeUs();
   bool uses_wall_clock = from_quorum && !to_quorum;
   load->set_time_us(uses_wall_clock ? wall_us : 0);

@@ -23,17 +23,19 @@ constexpr Duration kSplitPause = std::chrono::minutes(1);
 
 }  // namespace
 
-void KeyspaceCopies::Start() {
-  if (const auto view = parts_.sender->parts().view->Served();
-      view.ok() && parts_.sender->meta().IsLedHere()) {
+void KeyspaceCopies::Start(Executor* loop, const Clock* clock) {
+  poller_.Start(loop, clock, kCopyPollInterval, [this] { Poll(); });
+}
+
+void KeyspaceCopies::Poll() {
+  if (const auto view = parts_.view->Served(); view.ok() && meta_->IsLedHere()) {
     RunJobs(**view);
     if (auto command = scope_.empty() ? NextCommand(**view) : std::nullopt) {
-      scope_.Spawn(parts_.sender->Propose(*std::move(command)));
+      scope_.Spawn(parts_.partition_client->Propose(*std::move(command)));
     }
   } else {
     jobs_.clear();
   }
-  parts_.polls->PostAt(parts_.poll_clock->Now() + kCopyPollInterval, [this] { Start(); });
 }
 
 void KeyspaceCopies::RunJobs(const ClusterView& view) {
@@ -43,20 +45,17 @@ void KeyspaceCopies::RunJobs(const ClusterView& view) {
       continue;
     }
     const uint64_t id = keyspace.keyspace_id();
-    next_split_[id] = parts_.sender->Now() + kSplitPause;
+    next_split_[id] = parts_.clock->Now() + kSplitPause;
     if (auto job = before.extract(id); job && job.mapped().Runs(keyspace.copy())) {
       jobs_.insert(std::move(job));
     } else {
-      jobs_.try_emplace(id,
-                        CopyJob::Parts{parts_.sender, parts_.reads, parts_.membership,
-                                       parts_.liveness, &rate_, parts_.pressure},
-                        keyspace);
+      jobs_.try_emplace(id, parts_, &rate_, keyspace);
     }
   }
 }
 
 std::optional<ClusterCommand> KeyspaceCopies::NextCommand(const ClusterView& view) {
-  const MonotonicTime now = parts_.sender->Now();
+  const MonotonicTime now = parts_.clock->Now();
   std::erase_if(next_split_, [now](const auto& each) { return each.second <= now; });
   // One split at a time, since the check of the disks does not know what other copies will need.
   const bool may_split = jobs_.empty();
@@ -87,12 +86,12 @@ std::optional<ClusterCommand> KeyspaceCopies::PlanSplit(const ClusterView& view,
     return std::nullopt;
   }
   auto command =
-      PlanCopy(view, *parts_.liveness, report->observed, parts_.sender->Now(), keyspace, to);
+      PlanCopy(view, *parts_.liveness, report->observed, parts_.clock->Now(), keyspace, to);
   LogInfo("copy/split", {{"keyspace", keyspace.name()},
                          {"partitions", to.partitions()},
                          {"error", std::string(command.status().message())}});
   if (!command.ok()) {
-    next_split_[keyspace.keyspace_id()] = parts_.sender->Now() + kSplitPause;
+    next_split_[keyspace.keyspace_id()] = parts_.clock->Now() + kSplitPause;
     return std::nullopt;
   }
   return *std::move(command);
@@ -100,7 +99,7 @@ std::optional<ClusterCommand> KeyspaceCopies::PlanSplit(const ClusterView& view,
 
 std::vector<kv::v1::Task> KeyspaceCopies::Tasks(const ReconcileReport& report) const {
   std::vector<kv::v1::Task> tasks;
-  const SharedView view = parts_.sender->parts().view->Get();
+  const SharedView view = parts_.view->Get();
   const NodeConditions nodes(view->state(), report.observed);
   for (const Keyspace& keyspace : view->state().keyspaces()) {
     if (!keyspace.has_copy()) {

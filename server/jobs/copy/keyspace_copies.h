@@ -6,6 +6,7 @@
 #include <optional>
 #include <vector>
 
+#include "common/periodic_task.h"
 #include "server/jobs/copy/copy_job.h"
 
 namespace quorate {
@@ -16,37 +17,29 @@ namespace quorate {
 // The node owns it. It runs on the control loop.
 class KeyspaceCopies {
  public:
-  // The pointers must outlive it.
-  struct Parts {
-    PartitionClient* sender;
-    RecordReads* reads;
-    const Membership* membership;
-    const Liveness* liveness;
-    Executor* polls;  // the control loop itself, whose timers are not calls' deadlines
-    const Clock* poll_clock;
-    uint64_t bytes_per_second;  // of all copies together; not 0
-    const Pressure* pressure;
-  };
+  // The pointers must outlive it. `bytes_per_second` limits all copies together, and is not 0.
+  KeyspaceCopies(const CopyJob::Parts& parts, const MetaClient* meta, uint64_t bytes_per_second)
+      : parts_(parts), meta_(meta), rate_(bytes_per_second), scope_(parts.control) {}
 
-  explicit KeyspaceCopies(const Parts& parts)
-      : parts_(parts), rate_(parts.bytes_per_second), scope_(parts.sender->parts().control) {}
-
-  // Polls until the loop stops.
-  void Start();
+  // Polls until `loop` stops. Pass the plain control loop and clock, not a CallDeadline.
+  void Start(Executor* loop, const Clock* clock);
   [[nodiscard]] std::vector<kv::v1::Task> Tasks(const ReconcileReport& report) const;
 
  private:
+  void Poll();
   void RunJobs(const ClusterView& view);
   // Returns a change of the cluster state that no job makes, if one is due.
   std::optional<internal::v1::ClusterCommand> NextCommand(const ClusterView& view);
   std::optional<internal::v1::ClusterCommand> PlanSplit(const ClusterView& view,
                                                         const kv::v1::Keyspace& keyspace);
 
-  const Parts parts_;
+  const CopyJob::Parts parts_;
+  const MetaClient* const meta_;
   ByteRate rate_;
   std::map<uint64_t /*keyspace*/, CopyJob> jobs_;
   std::map<uint64_t /*keyspace*/, MonotonicTime> next_split_;
   CoroutineScope scope_;
+  PeriodicTask poller_;
 };
 
 }  // namespace quorate

@@ -79,7 +79,7 @@ Coroutine<RecordPage> SourceReader::Next(SharedView view, GroupPlace place, Quer
 }
 
 uint64_t SourceReader::GroupTimeUs() const {
-  return time_us_ + static_cast<uint64_t>((parts_.sender->Now() - time_seen_at_) /
+  return time_us_ + static_cast<uint64_t>((parts_.clock->Now() - time_seen_at_) /
                                           std::chrono::microseconds(1));
 }
 
@@ -108,7 +108,7 @@ Coroutine<RecordPage> SourceReader::NextOfRaft(GroupPlace place, Query query) {
   // An idle partition logs nothing, so its group time is that of its last entry.
   if (std::exchange(time_us_, page.cursor().time_us()) != page.cursor().time_us() ||
       time_seen_at_ == MonotonicTime()) {
-    time_seen_at_ = parts_.sender->Now();
+    time_seen_at_ = parts_.clock->Now();
   }
   page.set_more(page.more() || !cursor_.keys_done());
   co_return page;
@@ -190,7 +190,7 @@ Coroutine<> SourceReader::AskOwner(QuorumPartition::Owner owner, ReplicaRecordsR
   internal::v1::ForwardedRequest passed;
   *passed.mutable_records() = std::move(request);
   CO_ASSIGN(internal::v1::ForwardedResponse answer,
-            parts_.sender->Ask(owner.node, std::move(passed), query.deadline));
+            parts_.partition_client->Ask(owner.node, std::move(passed), query.deadline));
   page->Swap(answer.mutable_records());
   co_return absl::OkStatus();
 }

@@ -26,7 +26,8 @@ class SourceReader {
  public:
   // These must outlive it.
   struct Parts {
-    PartitionClient* sender;
+    const Clock* clock;
+    PartitionClient* partition_client;
     RecordReads* reads;
   };
   using Answers = std::map<GroupId, internal::v1::AppliedResult>;

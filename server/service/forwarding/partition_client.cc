@@ -61,12 +61,12 @@ Coroutine<AppliedResult> PartitionClient::SendToOwner(NodeId node, ReplicaId own
 
 Coroutine<internal::v1::ForwardedResponse> PartitionClient::Ask(
     NodeId node, internal::v1::ForwardedRequest request, MonotonicTime deadline) const {
-  if (!parts().client->Reaches(node)) {
+  if (!client_->Reaches(node)) {
     co_return MakeError(kv::v1::REASON_NO_LEADER, kv::v1::OUTCOME_NOT_DONE,
                         fmt::format("node {} is out of reach", node.value()));
   }
   auto answer = co_await Await<internal::v1::ForwardedResponse>(
-      [&](auto done) { parts().client->Ask(node, std::move(request), deadline, std::move(done)); });
+      [&](auto done) { client_->Ask(node, std::move(request), deadline, std::move(done)); });
   if (!answer.ok()) {
     co_return ErrorAt(fmt::format("node {}", node.value()), ReasonOf(answer.status()),
                       answer.status());
@@ -78,8 +78,8 @@ Coroutine<AppliedResult> PartitionClient::Tell(GroupId group, TransactionKind ki
                                                internal::v1::AttemptId attempt,
                                                MonotonicTime deadline) {
   // A group with a higher id may be one that this node has not heard of yet.
-  if (const auto view = parts().view->Get(); view->group(group.value()).keyspace == nullptr &&
-                                             group.value() < view->state().next_group_id()) {
+  if (const auto view = view_->Get(); view->group(group.value()).keyspace == nullptr &&
+                                      group.value() < view->state().next_group_id()) {
     co_return AppliedResult();
   }
   co_return co_await Send(group, CommandOf(kind, attempt), deadline);
@@ -87,24 +87,25 @@ Coroutine<AppliedResult> PartitionClient::Tell(GroupId group, TransactionKind ki
 
 Coroutine<> PartitionClient::Finish(GroupId group, TransactionKind kind,
                                     internal::v1::AttemptId attempt) {
-  CO_TRY(Tell(group, kind, std::move(attempt), Now() + kTimeout));
+  CO_TRY(Tell(group, kind, std::move(attempt), clock_->Now() + kTimeout));
   co_return absl::OkStatus();
 }
 
 void PartitionClient::TellMetaLeader(internal::v1::ForwardedRequest request) const {
-  if (const NodeId leader = meta_->leader(); !leader.IsZero() && parts().client->Reaches(leader)) {
-    parts().client->Ask(leader, std::move(request), Now() + kTimeout,
-                        [](const auto& /*answer*/) {});
+  if (const NodeId leader = meta_->leader(); !leader.IsZero() && client_->Reaches(leader)) {
+    client_->Ask(leader, std::move(request), clock_->Now() + kTimeout,
+                 [](const auto& /*answer*/) {});
   }
 }
 
 Coroutine<> PartitionClient::Propose(internal::v1::ClusterCommand command, Duration timeout) const {
-  co_return co_await Await(
-      [&](auto done) { meta_->Propose(std::move(command), Now() + timeout, std::move(done)); });
+  co_return co_await Await([&](auto done) {
+    meta_->Propose(std::move(command), clock_->Now() + timeout, std::move(done));
+  });
 }
 
 std::string PartitionClient::NameOf(GroupId group) const {
-  const auto view = parts().view->Get();
+  const auto view = view_->Get();
   const GroupPlace place = view->group(group.value());
   if (place.keyspace == nullptr) {
     return fmt::format("group {}", group.value());

@@ -15,9 +15,17 @@ namespace quorate {
 
 using TransactionKind = internal::v1::TransactionCommand::Kind;
 
-// Sends the steps of the commit protocol (docs/internals/transactions.md) to the leaders of
-// partitions, on this node or another. Backups and copies use it too. Transactions owns it. It
-// runs on the control loop.
+// For the result of a transaction's KIND_INQUIRE or KIND_CLOSE.
+[[nodiscard]] inline bool HasCommitRecord(const internal::v1::AppliedResult& result) {
+  return result.existed();
+}
+// For the result of a PauseCommand.
+[[nodiscard]] inline bool HasIntent(const internal::v1::AppliedResult& result) {
+  return result.existed();
+}
+
+// Sends a node's own commands to partitions and to the meta group, on this node or another.
+// Transactions, backups and copies use it. The node owns it. It runs on the control loop.
 class PartitionClient {
  public:
   // The most partitions that one transaction, or one drop, asks at a time.
@@ -27,16 +35,21 @@ class PartitionClient {
 
   // The pointers must outlive it.
   PartitionClient(const ForwardingContext::Parts& parts, ReplicaHost* host, const MetaClient* meta)
-      : forwarding_(parts), host_(host), meta_(meta) {}
+      : clock_(parts.clock),
+        view_(parts.view),
+        client_(parts.client),
+        forwarding_(parts),
+        host_(host),
+        meta_(meta) {}
 
   [[nodiscard]] static internal::v1::Command CommandOf(TransactionKind kind,
                                                        const internal::v1::AttemptId& attempt);
 
-  // Logs the step once, or fails at once if the group has no leader. An error names the group, has
-  // an outcome, and has no hint that could mislead a client.
+  // Proposes the command once at the group's leader, or fails at once if there is none. An error
+  // names the group, has an outcome, and has no routing hint that could mislead a client.
   Coroutine<internal::v1::AppliedResult> Send(GroupId group, internal::v1::Command command,
                                               MonotonicTime deadline);
-  // Logs the step once at one owner of a quorum partition.
+  // Proposes the command once at one owner of a quorum partition.
   Coroutine<internal::v1::AppliedResult> SendToOwner(NodeId node, ReplicaId owner,
                                                      internal::v1::Command command,
                                                      MonotonicTime deadline);
@@ -44,7 +57,7 @@ class PartitionClient {
   Coroutine<internal::v1::ForwardedResponse> Ask(NodeId node,
                                                  internal::v1::ForwardedRequest request,
                                                  MonotonicTime deadline) const;
-  // Sends a step without a batch. A group whose keyspace was erased has no record of anything.
+  // Sends a transaction step that has no batch. The result is empty if the keyspace was erased.
   Coroutine<internal::v1::AppliedResult> Tell(GroupId group, TransactionKind kind,
                                               internal::v1::AttemptId attempt,
                                               MonotonicTime deadline);
@@ -56,14 +69,13 @@ class PartitionClient {
   // Sends the request once, if the meta leader is known. Its answer is ignored.
   void TellMetaLeader(internal::v1::ForwardedRequest request) const;
 
-  [[nodiscard]] const MetaClient& meta() const { return *meta_; }
-  [[nodiscard]] const ForwardingContext::Parts& parts() const { return forwarding_.parts(); }
-  [[nodiscard]] ReplicaHost& host() const { return *host_; }
-  [[nodiscard]] MonotonicTime Now() const { return parts().clock->Now(); }
   // Returns "partition 3 of orders".
   [[nodiscard]] std::string NameOf(GroupId group) const;
 
  private:
+  const Clock* const clock_;
+  const PublishedView* const view_;
+  ForwardingClient* const client_;
   ForwardingContext forwarding_;
   ReplicaHost* const host_;
   const MetaClient* const meta_;
