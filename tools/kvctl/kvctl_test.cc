@@ -173,8 +173,17 @@ TEST(KeyCellTest, NoTwoKeysLookAlikeInAPipe) {
 
 TEST(ErrorReportTest, ShowsTheValueThatAConditionMetWithoutItsControlCharacters) {
   const auto printed = [](bool as_json, const std::string& value, Encoding encoding) {
+    GlobalOptions options;
+    options.format = as_json ? Format::kJson : Format::kPlain;
+    options.encoding = encoding;
+    Context context(options);
+    client::WriteResult result;
+    result.status = absl::FailedPreconditionError("false");
+    result.outcome = Outcome::kNotDone;
+    result.reason = Reason::kConditionFalse;
+    result.current_value = value;
     testing::internal::CaptureStderr();
-    PrintError(as_json, {.message = "false", .current_value = value, .encoding = encoding});
+    context.Report(context.Check(result));
     return testing::internal::GetCapturedStderr();
   };
   EXPECT_EQ(printed(false, "\x1b[2J", Encoding::kText), "kvctl: false\nits value: \"\\x1b[2J\"\n");

@@ -9,6 +9,7 @@
 #include <system_error>
 #include <thread>
 
+#include "common/status_macros.h"
 #include "common/tls/token.h"
 #include "fmt/format.h"
 #include "tools/kvctl/access/access_text.h"
@@ -41,13 +42,11 @@ class AccessChanger {
  public:
   AccessChanger(Context& context, const AccessFlags& flags) : context_(context), flags_(flags) {}
 
-  int Run(const client::AccessChange& change, const std::string& absent) {
-    if (const int code = Send(change); code != kExitDone) {
-      return code;
-    }
+  absl::Status Run(const client::AccessChange& change, const std::string& absent) {
+    RETURN_IF_ERROR(Send(change));
     if (!result_.changed && !absent.empty()) {
-      (void)ReportLaggingNodes();
-      return context_.FailAs(kExitNotFound, "not-found", absent);
+      context_.Report(CheckLaggingNodes());
+      return CommandError(kExitNotFound, "not-found", absent);
     }
     const char* const changed = !result_.changed ? "no" : flags_.dry_run ? "would be" : "yes";
     Table table({"changed"});
@@ -59,20 +58,19 @@ class AccessChanger {
     if (Lifts()) {
       context_.Remark("the rules of other patterns that match still apply: see `kvctl quota list`");
     }
-    return ReportLaggingNodes();
+    return CheckLaggingNodes();
   }
 
   // Programs may reload the token file, so it is replaced only once the new token is valid.
-  int RunWithToken(const client::AccessChange& change, const std::string& token) {
+  absl::Status RunWithToken(const client::AccessChange& change, const std::string& token) {
     const bool saves = !flags_.save.empty() && !flags_.dry_run;
     const std::string id = client::IdOfToken(token);
     const std::string fresh = fmt::format("{}.{}", flags_.save, id);
-    absl::Status status = saves ? CheckTokenMayGoTo(flags_.save, flags_.user) : absl::OkStatus();
-    status = saves && status.ok() ? WriteAtomically(token + "\n", fresh) : status;
-    if (!status.ok()) {
-      return context_.FailUsage(status);
+    if (saves) {
+      RETURN_IF_ERROR(CheckTokenMayGoTo(flags_.save, flags_.user));
+      RETURN_IF_ERROR(AsUsage(WriteAtomically(token + "\n", fresh)));
     }
-    if (const int code = Send(change); code != kExitDone) {
+    if (const int code = context_.Report(Send(change)); code != kExitDone) {
       if (code == kExitUnknown) {
         context_.Notify(
             "token",
@@ -81,16 +79,16 @@ class AccessChanger {
       } else if (saves) {
         std::remove(fresh.c_str());
       }
-      return code;
+      return ExitWith(code);
     }
     if (!saves || !result_.behind.busy.empty()) {
       ShowToken(token, saves ? fresh : "");
-      return ReportLaggingNodes();
+      return CheckLaggingNodes();
     }
     if (std::rename(fresh.c_str(), flags_.save.c_str()) != 0) {
       const std::string why = std::generic_category().message(errno);
       ShowToken(token, fresh);
-      return context_.FailAs(
+      return CommandError(
           kExitRefused, "refused",
           fmt::format("the token is valid, but could not be saved to {}: {}", flags_.save, why));
     }
@@ -98,7 +96,7 @@ class AccessChanger {
       std::this_thread::sleep_for(kTokenReloadTime);  // the next command may drop the old one
     }
     ShowToken(token, flags_.save);
-    return ReportLaggingNodes();
+    return CheckLaggingNodes();
   }
 
  private:
@@ -107,13 +105,10 @@ class AccessChanger {
            flags_.audit == "none";
   }
 
-  int Send(const client::AccessChange& change) {
-    client::Client* client = context_.Connect();
-    if (client == nullptr) {
-      return kExitUsage;
-    }
+  absl::Status Send(const client::AccessChange& change) {
+    ASSIGN_OR_RETURN(client::Client* const client, context_.Connect());
     result_ = client->ChangeAccess(change, context_.admin_options(flags_.dry_run));
-    return result_.ok() ? kExitDone : context_.Fail(result_);
+    return context_.Check(result_);
   }
 
   [[nodiscard]] Json ResultJson() const {
@@ -143,24 +138,22 @@ class AccessChanger {
     }
   }
 
-  int ReportLaggingNodes() {
+  absl::Status CheckLaggingNodes() {
     const std::string behind = BehindText(result_.behind);
     if (!result_.behind.busy.empty()) {
-      PrintError(context_.json(),
-                 {.command = context_.command(),
-                  .code = kExitUnknown,
-                  .reason = "not-everywhere",
-                  .outcome = "unknown",
-                  .message = fmt::format(
-                      "the change is committed, but not yet enforced everywhere: {}; `kvctl user "
-                      "list` shows which nodes lag",
-                      behind)});
-      return kExitUnknown;
+      return CommandError(
+          {.code = kExitUnknown,
+           .reason = "not-everywhere",
+           .outcome = "unknown",
+           .message = fmt::format(
+               "the change is committed, but not yet enforced everywhere: {}; `kvctl user "
+               "list` shows which nodes lag",
+               behind)});
     }
     if (!behind.empty()) {
       context_.Notify("unreached", behind);
     }
-    return kExitDone;
+    return absl::OkStatus();
   }
 
   Context& context_;
@@ -170,29 +163,25 @@ class AccessChanger {
 
 }  // namespace
 
-int ShowAccess(Context& context, const std::function<void(const client::AccessResult&)>& show) {
-  client::Client* client = context.Connect();
-  if (client == nullptr) {
-    return kExitUsage;
-  }
+absl::Status ShowAccess(Context& context,
+                        const std::function<void(const client::AccessResult&)>& show) {
+  ASSIGN_OR_RETURN(client::Client* const client, context.Connect());
   const auto access = client->GetAccess(context.admin_options());
-  if (!access.ok()) {
-    return context.Fail(access);
-  }
+  RETURN_IF_ERROR(context.Check(access));
   show(access);
   if (const std::string behind = BehindText(access.behind); !behind.empty()) {
     context.Remark("the last change is not yet enforced everywhere: " + behind);
   }
-  return kExitDone;
+  return absl::OkStatus();
 }
 
-int ChangeAccess(Context& context, const AccessFlags& flags, const client::AccessChange& change,
-                 const std::string& absent) {
+absl::Status ChangeAccess(Context& context, const AccessFlags& flags,
+                          const client::AccessChange& change, const std::string& absent) {
   return AccessChanger(context, flags).Run(change, absent);
 }
 
-int IssueToken(Context& context, const AccessFlags& flags, const client::AccessChange& change,
-               const std::string& token) {
+absl::Status IssueToken(Context& context, const AccessFlags& flags,
+                        const client::AccessChange& change, const std::string& token) {
   return AccessChanger(context, flags).RunWithToken(change, token);
 }
 

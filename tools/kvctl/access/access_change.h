@@ -29,15 +29,16 @@ struct AccessFlags {
 void AddDryRunFlag(Command& command, AccessFlags& flags);
 void AddPatternArgument(Command& command, AccessFlags& flags);
 
-// Applies the change, prints the result and returns the exit code. If nothing changed and `absent`
-// is not empty, fails with that message: a typo must not look like a revoked permission.
-int ChangeAccess(Context& context, const AccessFlags& flags, const client::AccessChange& change,
-                 const std::string& absent = "");
+// Applies the change and prints the result. If nothing changed and `absent` is not empty, fails
+// with that message: a typo must not look like a revoked permission.
+absl::Status ChangeAccess(Context& context, const AccessFlags& flags,
+                          const client::AccessChange& change, const std::string& absent = "");
 // Applies a change that adds `token`, then prints or saves the token.
-int IssueToken(Context& context, const AccessFlags& flags, const client::AccessChange& change,
-               const std::string& token);
+absl::Status IssueToken(Context& context, const AccessFlags& flags,
+                        const client::AccessChange& change, const std::string& token);
 // Fetches the access state for `show`, and names the nodes that lack its last change.
-int ShowAccess(Context& context, const std::function<void(const client::AccessResult&)>& show);
+absl::Status ShowAccess(Context& context,
+                        const std::function<void(const client::AccessResult&)>& show);
 
 template <class Enum, size_t kCount>
 Enum EnumNamed(const std::array<const char*, kCount>& names, const std::string& name) {

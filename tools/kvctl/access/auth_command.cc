@@ -6,15 +6,15 @@
 namespace quorate::kvctl {
 namespace {
 
-int RunAuthEnable(Context& context, const AccessFlags& flags) {
+absl::Status RunAuthEnable(Context& context, const AccessFlags& flags) {
   return ChangeAccess(context, flags, client::RequireNames{true});
 }
 
-int RunAuthDisable(Context& context, const AccessFlags& flags) {
+absl::Status RunAuthDisable(Context& context, const AccessFlags& flags) {
   return ChangeAccess(context, flags, client::RequireNames{false});
 }
 
-int RunAuthStatus(Context& context) {
+absl::Status RunAuthStatus(Context& context) {
   return ShowAccess(context, [&context](const client::AccessResult& access) {
     Table table({"authentication"});
     table.Add({access.names_required ? "enabled" : "disabled"});

@@ -5,6 +5,7 @@
 
 #include "common/address.h"
 #include "common/clock.h"
+#include "common/status_macros.h"
 #include "common/tls/tls_material.h"
 #include "fmt/format.h"
 #include "fmt/ranges.h"
@@ -24,21 +25,12 @@ struct CertFlags {
   bool replace = false;
 };
 
-int FailCert(Context& context, const absl::Status& status) {
-  const std::string message(status.message());
-  return absl::IsInvalidArgument(status) ? context.FailUsage(message)
-                                         : context.FailAs(kExitRefused, "refused", message);
-}
-
 // `key` is the path of the private key, if known.
-int ShowCertificates(Context& context, const std::string& path, const std::string& key) {
-  const auto text = ReadPemFile(path);
-  if (!text.ok()) {
-    return FailCert(context, text.status());
-  }
-  const auto certificates = ParseCertificates(*text);
+absl::Status ShowCertificates(Context& context, const std::string& path, const std::string& key) {
+  ASSIGN_OR_RETURN(const auto text, ReadPemFile(path));
+  const auto certificates = ParseCertificates(text);
   if (!certificates.ok()) {
-    return FailCert(context, InFile(path, certificates.status()));
+    return InFile(path, certificates.status());
   }
   Table table({"file", "kind", "name", "issuer", "hosts", "valid until", "valid"});
   auto rows = Json::array();
@@ -62,51 +54,49 @@ int ShowCertificates(Context& context, const std::string& path, const std::strin
     json["key_file"] = key;
   }
   context.Print(table, json, "certificates");
-  return kExitDone;
+  return absl::OkStatus();
 }
 
 // --valid overrides `request.valid`.
-int MakeCertificate(
+absl::Status MakeCertificate(
     Context& context, const CertFlags& flags, CertDirectory::Request request,
     const std::function<absl::Status(const CertDirectory&, const CertDirectory::Request&)>& make) {
   if (!flags.valid.empty()) {
     const auto time = ParseTtl(flags.valid);
     if (!time.ok() || time->count() == 0) {
-      return context.FailUsage(fmt::format(
+      return UsageError(fmt::format(
           "--valid: '{}' is not a time such as 12h or 90d, of 100 years at most", flags.valid));
     }
     request.valid = std::chrono::ceil<std::chrono::seconds>(*time);
   }
   request.replace = flags.replace;
   const CertDirectory directory(flags.directory);
-  if (const absl::Status status = make(directory, request); !status.ok()) {
-    return FailCert(context, status);
-  }
+  RETURN_IF_ERROR(make(directory, request));
   const TlsPaths paths = directory.PathsOf(request.name);
   return ShowCertificates(context, paths.cert, paths.key);
 }
 
-int RunCertCa(Context& context, const CertFlags& flags) {
+absl::Status RunCertCa(Context& context, const CertFlags& flags) {
   return MakeCertificate(context, flags, {.name = kAuthorityName, .valid = std::chrono::days(3650)},
                          [](const auto& directory, const auto& request) {
                            return directory.MakeAuthority(request.valid);
                          });
 }
 
-int RunCertNode(Context& context, const CertFlags& flags) {
+absl::Status RunCertNode(Context& context, const CertFlags& flags) {
   return MakeCertificate(context, flags, {.name = flags.name.empty() ? kNodeName : flags.name},
                          [&](const auto& directory, const auto& request) {
                            return directory.MakeNode(request, SplitList(flags.hosts));
                          });
 }
 
-int RunCertUser(Context& context, const CertFlags& flags) {
+absl::Status RunCertUser(Context& context, const CertFlags& flags) {
   return MakeCertificate(
       context, flags, {.name = flags.name},
       [](const auto& directory, const auto& request) { return directory.MakeUser(request); });
 }
 
-int RunCertShow(Context& context, const CertFlags& flags) {
+absl::Status RunCertShow(Context& context, const CertFlags& flags) {
   return ShowCertificates(context, flags.name, "");
 }
 

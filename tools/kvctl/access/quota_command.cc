@@ -23,7 +23,7 @@ void AddRuleRow(const char* kind, const client::KeyspaceRule& rule, const std::s
              mark);
 }
 
-int RunQuotaList(Context& context) {
+absl::Status RunQuotaList(Context& context) {
   return ShowAccess(context, [&context](const client::AccessResult& access) {
     const bool for_people = context.format() == Format::kTable;
     Table table({"kind", "keyspaces", "operations/s", "bytes/s", "stored", "holds", "audit"});
@@ -50,9 +50,9 @@ int RunQuotaList(Context& context) {
   });
 }
 
-int RunQuotaSet(Context& context, const AccessFlags& flags) {
+absl::Status RunQuotaSet(Context& context, const AccessFlags& flags) {
   if (!flags.operations && !flags.bytes && !flags.stored) {
-    return context.FailUsage("give at least one of --operations, --bytes and --stored");
+    return UsageError("give at least one of --operations, --bytes and --stored");
   }
   return ChangeAccess(context, flags,
                       client::KeyspaceRule{.keyspaces = flags.keyspaces,
@@ -61,7 +61,7 @@ int RunQuotaSet(Context& context, const AccessFlags& flags) {
                                            .stored_bytes = flags.stored});
 }
 
-int RunAudit(Context& context, const AccessFlags& flags) {
+absl::Status RunAudit(Context& context, const AccessFlags& flags) {
   return ChangeAccess(
       context, flags,
       client::KeyspaceRule{.keyspaces = flags.keyspaces,

@@ -12,7 +12,7 @@
 namespace quorate::kvctl {
 namespace {
 
-int RunWhoAmI(Context& context) {
+absl::Status RunWhoAmI(Context& context) {
   return ShowAccess(context, [&context](const client::AccessResult& access) {
     client::UserInfo own{.name = access.caller};
     if (own.name == kAdminName) {
@@ -31,7 +31,7 @@ int RunWhoAmI(Context& context) {
   });
 }
 
-int RunUserList(Context& context) {
+absl::Status RunUserList(Context& context) {
   return ShowAccess(context, [&context](const client::AccessResult& access) {
     Table table({"user", "grants", "tokens"});
     auto users = Json::array();
@@ -51,36 +51,36 @@ int RunUserList(Context& context) {
   });
 }
 
-int RunUserCreate(Context& context, const AccessFlags& flags) {
+absl::Status RunUserCreate(Context& context, const AccessFlags& flags) {
   const client::CreateUser user{.name = flags.user,
                                 .token = flags.no_token ? "" : client::NewToken(flags.user)};
   return flags.no_token ? ChangeAccess(context, flags, user)
                         : IssueToken(context, flags, user, user.token);
 }
 
-int RunUserDrop(Context& context, const AccessFlags& flags) {
+absl::Status RunUserDrop(Context& context, const AccessFlags& flags) {
   return ChangeAccess(context, flags, client::DropUser{flags.user},
                       "there is no user " + flags.user);
 }
 
-int RunTokenCreate(Context& context, const AccessFlags& flags) {
+absl::Status RunTokenCreate(Context& context, const AccessFlags& flags) {
   const std::string token = client::NewToken(flags.user);
   return IssueToken(context, flags, client::AddToken{token}, token);
 }
 
-int RunTokenDrop(Context& context, const AccessFlags& flags) {
+absl::Status RunTokenDrop(Context& context, const AccessFlags& flags) {
   return ChangeAccess(context, flags,
                       client::DropToken{.user = flags.user, .token_id = flags.token_id},
                       fmt::format("{} has no token {}", flags.user, flags.token_id));
 }
 
-int RunGrant(Context& context, const AccessFlags& flags) {
+absl::Status RunGrant(Context& context, const AccessFlags& flags) {
   const client::Grant grant{.keyspaces = flags.keyspaces,
                             .right = EnumNamed<client::Right>(kRightNames, flags.right)};
   return ChangeAccess(context, flags, client::SetGrant{flags.user, grant});
 }
 
-int RunRevoke(Context& context, const AccessFlags& flags) {
+absl::Status RunRevoke(Context& context, const AccessFlags& flags) {
   return ChangeAccess(
       context, flags, client::SetGrant{flags.user, {.keyspaces = flags.keyspaces}},
       fmt::format("{} has no grant on exactly {}; `kvctl user list` shows its grants", flags.user,

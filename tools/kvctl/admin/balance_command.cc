@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "client/src/convert.h"
+#include "common/status_macros.h"
 #include "common/text_parsing.h"
 #include "fmt/format.h"
 #include "tools/kvctl/admin/meta_call.h"
@@ -42,15 +43,15 @@ struct UnpinFlags {
 constexpr std::chrono::seconds kBalancePollInterval(1);
 constexpr size_t kPinnedNamed = 5;
 
-int RunClusterSet(Context& context, client::Client* client, const SettingsFlags& flags) {
+absl::Status RunClusterSet(Context& context, client::Client* client, const SettingsFlags& flags) {
   kv::v1::ChangeSettingsRequest request;
   if (!flags.balance && !flags.replace_after && !flags.keep_dropped) {
-    return context.FailUsage("name a setting: --balance, --replace-after or --keep-dropped");
+    return UsageError("name a setting: --balance, --replace-after or --keep-dropped");
   }
   if (flags.keep_dropped) {
     const auto time = *flags.keep_dropped == "0" ? 0 : ParseMilliseconds(*flags.keep_dropped);
     if (!time || std::chrono::duration<double, std::milli>(*time) > std::chrono::days(366)) {
-      return context.FailUsage("--keep-dropped: 0, or a time up to a year, such as 24h or 7d");
+      return UsageError("--keep-dropped: 0, or a time up to a year, such as 24h or 7d");
     }
     request.mutable_settings()->set_keep_dropped_ms(static_cast<uint64_t>(*time));
   }
@@ -60,21 +61,19 @@ int RunClusterSet(Context& context, client::Client* client, const SettingsFlags&
   if (flags.replace_after) {
     const auto time = ParseDuration(*flags.replace_after);
     if (*flags.replace_after != "never" && (!time || *time < std::chrono::seconds(5))) {
-      return context.FailUsage("--replace-after: never, or a time from 5s to 24h, such as 5m");
+      return UsageError("--replace-after: never, or a time from 5s to 24h, such as 5m");
     }
     request.mutable_settings()->set_replace_after_ms(
         time ? static_cast<uint64_t>(*time / std::chrono::milliseconds(1)) : 0);
   }
   const auto result = CallMetaLeader(client, request, context.admin_options(flags.dry_run));
-  if (!result.ok()) {
-    return FailAtMetaLeader(context, result);
-  }
+  RETURN_IF_ERROR(CheckMetaCall(context, result));
   const client::ClusterSettings settings = client::SettingsOf(result.response.settings());
   const bool changed = result.response.changed() && !flags.dry_run;
   Table table({"settings", "changed"});
   table.Add({SettingsText(settings), changed ? "yes" : flags.dry_run ? "no (dry run)" : "no"});
   context.Print(table, {{"settings", SettingsJson(settings)}, {"changed", changed}});
-  return kExitDone;
+  return absl::OkStatus();
 }
 
 std::string ProgressText(const kv::v1::GetBalanceResponse& balance) {
@@ -128,7 +127,7 @@ void PrintBalance(Context& context, const kv::v1::GetBalanceResponse& balance,
   }
 }
 
-int RunBalanceStatus(Context& context, client::Client* client, const BalanceFlags& flags) {
+absl::Status RunBalanceStatus(Context& context, client::Client* client, const BalanceFlags& flags) {
   const auto ask = [&] {
     return CallMetaLeader(client, kv::v1::GetBalanceRequest(), context.admin_options());
   };
@@ -141,27 +140,23 @@ int RunBalanceStatus(Context& context, client::Client* client, const BalanceFlag
     }
     const auto state = client->GetClusterState(context.admin_options());
     if (!state.ok()) {
-      return flags.wait ? WaitState::Unseen(state) : WaitState::Ended(context.Fail(state));
+      return flags.wait ? WaitState::Unseen(state) : WaitState::Ended(context.Check(state));
     }
     PrintBalance(context, result.response, state.state);
     return WaitState::Ended();
   };
   // The meta leader may change meanwhile, but the first call must reach one.
   const auto first = ask();
-  if (!first.ok()) {
-    return FailAtMetaLeader(context, first);
-  }
+  RETURN_IF_ERROR(CheckMetaCall(context, first));
   return WaitUntilEnded(context, show(first), [&] { return show(ask()); }, kBalancePollInterval);
 }
 
-int RunPartitionUnpin(Context& context, client::Client* client, const UnpinFlags& flags) {
+absl::Status RunPartitionUnpin(Context& context, client::Client* client, const UnpinFlags& flags) {
   kv::v1::UnpinPartitionRequest request;
   request.set_keyspace(flags.keyspace);
   request.set_partition(flags.partition);
   const auto result = CallMetaLeader(client, request, context.admin_options(flags.dry_run));
-  if (!result.ok()) {
-    return FailAtMetaLeader(context, result);
-  }
+  RETURN_IF_ERROR(CheckMetaCall(context, result));
   Table table({"keyspace", "partition", "state"});
   table.Add({flags.keyspace, fmt::to_string(flags.partition),
              !result.response.changed() ? "was not pinned"
@@ -170,7 +165,7 @@ int RunPartitionUnpin(Context& context, client::Client* client, const UnpinFlags
   context.Print(table, {{"keyspace", flags.keyspace},
                         {"partition", flags.partition},
                         {"changed", result.response.changed() && !flags.dry_run}});
-  return kExitDone;
+  return absl::OkStatus();
 }
 
 }  // namespace

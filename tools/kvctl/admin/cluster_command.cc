@@ -3,6 +3,7 @@
 #include <utility>
 #include <vector>
 
+#include "common/status_macros.h"
 #include "fmt/format.h"
 #include "fmt/ranges.h"
 #include "tools/kvctl/admin/cluster_survivor.h"
@@ -157,23 +158,23 @@ void ExplainRecovery(Context& context, const NodeStatuses& nodes, const Recovery
   }
 }
 
-// Prints what `--all` did, and returns the exit code.
-int ReportRecovery(Context& context, const NodeStatuses& nodes, const Recovery& recovery,
-                   bool dry_run) {
+// Prints what `--all` did.
+absl::Status ReportRecovery(Context& context, const NodeStatuses& nodes, const Recovery& recovery,
+                            bool dry_run) {
   if (const auto& failure = recovery.failure) {
     if (recovery.may_have_changed) {
       context.NoteApplied("the recovery has begun, and the same command continues it");
     }
-    return failure->call ? context.Fail(*failure->call)
-                         : context.FailAs(failure->code, failure->reason, failure->message);
+    return failure->call ? context.Check(*failure->call)
+                         : CommandError(failure->code, failure->reason, failure->message);
   }
   PrintLosses(context, recovery, dry_run);
   ExplainRecovery(context, nodes, recovery, dry_run);
   const auto gone =
       static_cast<size_t>(std::ranges::count(recovery.losses, true, &Loss::stays_down));
   return gone == 0 || dry_run
-             ? kExitDone
-             : context.FailAs(
+             ? absl::OkStatus()
+             : CommandError(
                    kExitCannotServe, "NO_REPLICA",
                    fmt::format(
                        "no sound replica answers for {}: bring their nodes back, or give them up "
@@ -181,19 +182,16 @@ int ReportRecovery(Context& context, const NodeStatuses& nodes, const Recovery& 
                        Counted(gone, "partition")));
 }
 
-int RunClusterRecover(Context& context, const ClusterRecoverFlags& flags) {
+absl::Status RunClusterRecover(Context& context, const ClusterRecoverFlags& flags) {
   if (!flags.accept_loss && !flags.dry_run) {
-    return context.FailUsage(
+    return UsageError(
         flags.all
             ? "what only the missing nodes have is lost for good: --dry-run lists it, "
               "--accept-loss does it"
             : "changes of the cluster state that the chosen node has not seen are lost for good: "
               "--dry-run shows which node would be used, --accept-loss does it");
   }
-  NodeStatuses answers;
-  if (int code = kExitDone; !AskNodes(context, &answers, &code)) {
-    return code;
-  }
+  ASSIGN_OR_RETURN(const NodeStatuses answers, AskNodes(context));
   ClusterLink link = LinkOf(context);
   if (flags.all) {
     return ReportRecovery(context, answers, RecoverAll(link, answers, flags.node, flags.dry_run),
@@ -201,14 +199,12 @@ int RunClusterRecover(Context& context, const ClusterRecoverFlags& flags) {
   }
   const Survivor survivor = ChooseSurvivor(answers, flags.node);
   if (survivor.node_id == 0) {
-    return context.FailAs(survivor.code, survivor.reason, survivor.why_not);
+    return CommandError(survivor.code, survivor.reason, survivor.why_not);
   }
   const auto result = RecoverClusterAt(link, answers, survivor.node_id, flags.dry_run);
-  if (!result.ok()) {
-    return context.Fail(result);
-  }
+  RETURN_IF_ERROR(context.Check(result));
   PrintClusterRecovery(context, flags, answers, survivor.node_id, result);
-  return kExitDone;
+  return absl::OkStatus();
 }
 
 }  // namespace

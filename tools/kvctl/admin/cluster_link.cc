@@ -100,7 +100,7 @@ absl::Status CallGroup::FinishUntil(size_t left) {
 ClusterLink LinkOf(Context& context) {
   static const KernelClock clock;
   const Duration timeout = context.options().timeout;
-  return {&client::ClientCore::Of(*context.Connect()),
+  return {&client::ClientCore::Of(*context.client()),
           &clock,
           {.first_timeout = timeout, .timeout = timeout}};
 }

@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "common/status_macros.h"
 #include "fmt/format.h"
 #include "fmt/ranges.h"
 #include "tools/kvctl/admin/replica_statuses.h"
@@ -22,7 +23,7 @@ struct ConflictsFlags {
   std::string keyspace;
 };
 
-int ListSiblings(Context& context, client::Client* client, const std::string& name) {
+absl::Status ListSiblings(Context& context, client::Client* client, const std::string& name) {
   const client::Keyspace keyspace = client->UncheckedKeyspace(name);
   const bool base64 = context.base64();
   client::ScanOptions options;
@@ -31,9 +32,7 @@ int ListSiblings(Context& context, client::Client* client, const std::string& na
   Json rows = Json::array();
   do {
     client::ScanPage page = keyspace.Scan({}, options);
-    if (!page.ok()) {
-      return context.Fail(page);
-    }
+    RETURN_IF_ERROR(context.Check(page));
     for (client::ScanEntry& entry : page.entries) {
       if (entry.siblings.empty()) {
         continue;
@@ -50,7 +49,7 @@ int ListSiblings(Context& context, client::Client* client, const std::string& na
     options.page_token = std::move(page.next_page_token);
   } while (!options.page_token.empty());
   context.Print(table, {{"conflicts", std::move(rows)}}, "conflicts");
-  return kExitDone;
+  return absl::OkStatus();
 }
 
 // By key and version: several owners see the same.
@@ -74,11 +73,9 @@ Json PrintableLost(const Context& context, const LostValues& all, Table* table) 
   return rows;
 }
 
-int RunConflicts(Context& context, client::Client* client, const ConflictsFlags& flags) {
+absl::Status RunConflicts(Context& context, client::Client* client, const ConflictsFlags& flags) {
   auto state = client->GetClusterState(context.admin_options());
-  if (!state.ok()) {
-    return context.Fail(state);
-  }
+  RETURN_IF_ERROR(context.Check(state));
   const client::KeyspaceInfo* const keyspace = FindKeyspace(state.state, flags.keyspace);
   if (keyspace != nullptr && keyspace->policy.conflict == client::Conflict::kSiblings) {
     return ListSiblings(context, client, flags.keyspace);
@@ -98,7 +95,7 @@ int RunConflicts(Context& context, client::Client* client, const ConflictsFlags&
     if (!answer.ok()) {
       silent.push_back(nodes[i].id);
       if (silent.size() == nodes.size()) {
-        return context.Fail(answer);
+        return context.Check(answer);
       }
       continue;
     }
@@ -115,7 +112,7 @@ int RunConflicts(Context& context, client::Client* client, const ConflictsFlags&
   }
   context.Print(table, {{"conflicts", std::move(rows)}, {"dropped", dropped}, {"silent", silent}},
                 "conflicts");
-  return kExitDone;
+  return absl::OkStatus();
 }
 
 }  // namespace

@@ -3,6 +3,7 @@
 
 #include <string>
 
+#include "common/status_macros.h"
 #include "fmt/format.h"
 #include "tools/kvctl/admin/meta_call.h"
 #include "tools/kvctl/admin/node_statuses.h"
@@ -20,25 +21,23 @@ struct DropFlags {
   bool accept_loss = false;
 };
 
-int RunKeyspaceDrop(Context& context, client::Client* client, const DropFlags& flags) {
+absl::Status RunKeyspaceDrop(Context& context, client::Client* client, const DropFlags& flags) {
   const bool asks = !flags.yes && !flags.dry_run;
   // Do not prompt for a keyspace that does not exist.
   if (asks && isatty(STDIN_FILENO) != 0) {
     const auto state = client->GetClusterState(context.admin_options());
     if (!state.ok() || FindKeyspace(state.state, flags.name) == nullptr) {
-      return state.ok() ? FailNoKeyspace(context, flags.name) : context.Fail(state);
+      return state.ok() ? NoKeyspaceError(context, flags.name) : context.Check(state);
     }
   }
   if (asks && !Confirm("This removes the keyspace and all its data. Type its name", flags.name)) {
-    return context.FailUsage("not confirmed; nothing was dropped (--yes skips the confirmation)");
+    return UsageError("not confirmed; nothing was dropped (--yes skips the confirmation)");
   }
   kv::v1::DropKeyspaceRequest request;
   request.set_name(flags.name);
   request.set_keep(true);
   const auto result = CallMetaLeader(client, request, context.admin_options(flags.dry_run));
-  if (!result.ok()) {
-    return context.Fail(result);
-  }
+  RETURN_IF_ERROR(context.Check(result));
   const uint64_t keep_ms = result.response.keep_ms();
   Table table({"keyspace", "dropped"});
   table.Add({flags.name, flags.dry_run ? "no (dry run)" : "yes"});
@@ -50,30 +49,26 @@ int RunKeyspaceDrop(Context& context, client::Client* client, const DropFlags& f
                 "Its data stays for {0}, unless the space is needed. `kvctl keyspace undrop "
                 "{1}` brings it back, and `kvctl keyspace purge {1}` erases it now.",
                 DurationText(keep_ms), flags.name));
-  return kExitDone;
+  return absl::OkStatus();
 }
 
-int RunKeyspaceUndrop(Context& context, client::Client* client, const DropFlags& flags) {
+absl::Status RunKeyspaceUndrop(Context& context, client::Client* client, const DropFlags& flags) {
   kv::v1::UndropKeyspaceRequest request;
   request.set_name(flags.name);
   const auto result = CallMetaLeader(client, request, context.admin_options(flags.dry_run));
-  if (!result.ok()) {
-    return context.Fail(result);
-  }
+  RETURN_IF_ERROR(context.Check(result));
   Table table({"keyspace", "undropped"});
   table.Add({flags.name, flags.dry_run ? "no (dry run)" : "yes"});
   context.Print(table, {{"name", flags.name}, {"undropped", !flags.dry_run}});
-  return kExitDone;
+  return absl::OkStatus();
 }
 
-int RunKeyspacePurge(Context& context, client::Client* client, const DropFlags& flags) {
+absl::Status RunKeyspacePurge(Context& context, client::Client* client, const DropFlags& flags) {
   kv::v1::PurgeKeyspaceRequest request;
   request.set_name(flags.name);
   request.set_accept_loss(flags.accept_loss);
   const auto result = CallMetaLeader(client, request, context.admin_options(flags.dry_run));
-  if (!result.ok()) {
-    return context.Fail(result);
-  }
+  RETURN_IF_ERROR(context.Check(result));
   const bool found = !result.response.keyspace_ids().empty();
   Table table({"keyspace", "purged"});
   table.Add({flags.name, !found          ? "no (nothing hidden has this name)"
@@ -81,7 +76,7 @@ int RunKeyspacePurge(Context& context, client::Client* client, const DropFlags& 
                                          : "yes"});
   context.Print(table,
                 {{"name", flags.name}, {"found", found}, {"purged", found && !flags.dry_run}});
-  return kExitDone;
+  return absl::OkStatus();
 }
 
 }  // namespace

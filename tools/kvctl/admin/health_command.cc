@@ -4,6 +4,7 @@
 #include <utility>
 #include <vector>
 
+#include "common/status_macros.h"
 #include "fmt/format.h"
 #include "tools/kvctl/admin/health.h"
 #include "tools/kvctl/admin/node_statuses.h"
@@ -19,8 +20,8 @@ struct HealthFlags {
   std::optional<std::string> wait{};
 };
 
-int PrintHealth(Context& context, const NodeStatuses& answers,
-                const std::vector<Finding>& findings) {
+absl::Status PrintHealth(Context& context, const NodeStatuses& answers,
+                         const std::vector<Finding>& findings) {
   const Health health = HealthOf(findings);
   if (context.format() == Format::kTable || context.format() == Format::kPlain) {
     context.Write(HealthLine(answers, health) + "\n" + FindingsText(findings));
@@ -29,20 +30,17 @@ int PrintHealth(Context& context, const NodeStatuses& answers,
     table.Add({std::string(NameOf(health))});
     context.Print(table, HealthJson(findings));
   }
-  return health == Health::kHealthy    ? kExitDone
-         : health == Health::kDegraded ? kExitDegraded
-                                       : kExitCannotServe;
+  return ExitWith(health == Health::kHealthy    ? kExitDone
+                  : health == Health::kDegraded ? kExitDegraded
+                                                : kExitCannotServe);
 }
 
-int RunHealth(Context& context, const HealthFlags& flags) {
+absl::Status RunHealth(Context& context, const HealthFlags& flags) {
   const auto wait_max = flags.wait ? ParseDuration(*flags.wait) : std::chrono::nanoseconds(0);
   if (!wait_max) {
-    return context.FailUsage(
-        fmt::format("--wait: '{}' is not a time such as 30s or 5m", *flags.wait));
+    return UsageError(fmt::format("--wait: '{}' is not a time such as 30s or 5m", *flags.wait));
   }
-  if (context.Connect(Use::kOwnWaits) == nullptr) {
-    return kExitUsage;
-  }
+  RETURN_IF_ERROR(context.Connect(Use::kOwnWaits).status());
   ClusterLink link = LinkOf(context);
   const auto end = std::chrono::steady_clock::now() + *wait_max;
   const auto look = [&] {
@@ -57,7 +55,7 @@ int RunHealth(Context& context, const HealthFlags& flags) {
       lacks = findings.front().text;
     } else if (state.reason == client::Reason::kNotAuthorised ||
                std::chrono::steady_clock::now() >= end) {
-      return WaitState::Ended(context.Fail(state));
+      return WaitState::Ended(context.Check(state));
     }
     // Any other failure may pass in time, even that no cluster was created yet.
     return WaitState::Pending([lacks] { return lacks; });

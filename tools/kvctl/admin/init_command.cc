@@ -1,5 +1,6 @@
 #include <string>
 
+#include "common/status_macros.h"
 #include "fmt/format.h"
 #include "tools/kvctl/cli/commands.h"
 
@@ -10,19 +11,17 @@ struct InitFlags {
   bool force = false;
 };
 
-int RunInit(Context& context, client::Client* client, const InitFlags& flags) {
+absl::Status RunInit(Context& context, client::Client* client, const InitFlags& flags) {
   // Never fail over: retrying an unanswered init on another node could create two clusters.
   const std::string address = FirstAddress(context.options());
   const auto result = client->Init(address, flags.force, context.admin_options());
-  if (!result.ok()) {
-    return context.Fail(result);
-  }
+  RETURN_IF_ERROR(context.Check(result));
   Table table({"cluster", "node", "created"});
   table.Add({result.cluster_id, fmt::to_string(result.node_id), result.created ? "yes" : "no"});
   context.Print(table, {{"cluster_id", result.cluster_id},
                         {"node_id", result.node_id},
                         {"created", result.created}});
-  return kExitDone;
+  return absl::OkStatus();
 }
 
 }  // namespace

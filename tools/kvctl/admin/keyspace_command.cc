@@ -10,6 +10,7 @@
 
 #include "client/src/admin/policy_knobs.h"
 #include "client/src/convert.h"
+#include "common/status_macros.h"
 #include "fmt/format.h"
 #include "fmt/ranges.h"
 #include "proto/error_detail.h"
@@ -110,43 +111,39 @@ bool IsNonAtomicQuorum(const client::Policy& policy) {
   return policy.replication == client::Replication::kQuorum && !policy.atomic;
 }
 
-int RefuseLinearizable(Context& context) {
-  return context.FailAs(
-      kExitRefused, ReasonName(client::Reason::kInvalidArgument),
-      "--read linearizable: a quorum keyspace is linearizable only with --atomic");
+absl::Status RefuseLinearizable() {
+  return CommandError(kExitRefused, ReasonName(client::Reason::kInvalidArgument),
+                      "--read linearizable: a quorum keyspace is linearizable only with --atomic");
 }
 
-int RunKeyspaceCreate(Context& context, client::Client* client, const KeyspaceFlags& flags) {
-  const auto knobs = KnobsOf(flags.policy);
-  if (!knobs.ok()) {
-    return context.FailUsage(knobs.status());
-  }
-  const client::Policy policy = client::Altered({}, *knobs);
+absl::Status RunKeyspaceCreate(Context& context, client::Client* client,
+                               const KeyspaceFlags& flags) {
+  ASSIGN_OR_RETURN(const auto knobs, AsUsage(KnobsOf(flags.policy)));
+  const client::Policy policy = client::Altered({}, knobs);
   if (AsksForLinearizable(context, flags) && IsNonAtomicQuorum(policy)) {
-    return RefuseLinearizable(context);
+    return RefuseLinearizable();
   }
   const auto result =
       client->CreateKeyspace(flags.name, policy, context.admin_options(flags.dry_run));
-  if (!result.ok()) {
-    return context.Fail(result);
-  }
+  RETURN_IF_ERROR(context.Check(result));
   Json json = KeyspaceJson(result.keyspace);
   json["created"] = result.created;
   if (flags.dry_run) {
     json["dry_run"] = true;
   }
   PrintDescription(context, result.keyspace, std::move(json));
-  return kExitDone;
+  return absl::OkStatus();
 }
 
-int RunKeyspaceDescribe(Context& context, client::Client* client, const KeyspaceFlags& flags) {
+absl::Status RunKeyspaceDescribe(Context& context, client::Client* client,
+                                 const KeyspaceFlags& flags) {
   const auto state = client->GetClusterState(context.admin_options());
   const client::KeyspaceInfo* keyspace = FindKeyspace(state.state, flags.name);
   if (!state.ok() || keyspace == nullptr) {
-    return state.ok() ? FailNoKeyspace(context, flags.name) : context.Fail(state);
+    return state.ok() ? NoKeyspaceError(context, flags.name) : context.Check(state);
   }
   PrintDescription(context, *keyspace, KeyspaceJson(*keyspace));
-  return kExitDone;
+  return absl::OkStatus();
 }
 
 // Returns how many partitions have another number of replicas than the policy says, or are moving.
@@ -157,8 +154,8 @@ size_t PartitionsToResize(const client::KeyspaceInfo& keyspace) {
   }));
 }
 
-// Polls until each partition has the new count, and updates `keyspace`. Returns the exit code.
-int AwaitResize(Context& context, client::Client* client, client::KeyspaceInfo* keyspace) {
+// Polls until each partition has the new count, and updates `keyspace`.
+absl::Status AwaitResize(Context& context, client::Client* client, client::KeyspaceInfo* keyspace) {
   const auto known = [&] {
     return PartitionsToResize(*keyspace) == 0 ? WaitState::Ended() : WaitState::Pending([&] {
       return fmt::format("{}: {} left{}", keyspace->name,
@@ -175,11 +172,11 @@ int AwaitResize(Context& context, client::Client* client, client::KeyspaceInfo* 
     }
     const client::KeyspaceInfo* const now = FindKeyspace(state.state, keyspace->name);
     if (now == nullptr) {
-      return WaitState::Ended(FailNoKeyspace(context, keyspace->name));
+      return WaitState::Ended(NoKeyspaceError(context, keyspace->name));
     }
     if (now->policy_epoch >= keyspace->policy_epoch) {
       if (now->policy.replicas != keyspace->policy.replicas) {
-        return WaitState::Ended(context.FailAs(kExitRefused, "CANCELLED", kReplacedChange));
+        return WaitState::Ended(CommandError(kExitRefused, "CANCELLED", kReplacedChange));
       }
       *keyspace = *now;
     }
@@ -187,8 +184,8 @@ int AwaitResize(Context& context, client::Client* client, client::KeyspaceInfo* 
   });
 }
 
-// Polls until all nodes have the new policy, and updates `keyspace`. Returns the exit code.
-int AwaitPolicy(Context& context, client::Client* client, client::KeyspaceInfo* keyspace) {
+// Polls until all nodes have the new policy, and updates `keyspace`.
+absl::Status AwaitPolicy(Context& context, client::Client* client, client::KeyspaceInfo* keyspace) {
   const client::Policy to = client::TargetPolicy(*keyspace);
   const auto known = [keyspace] {
     const auto what = [keyspace] { return keyspace->name + ": " + WaitingText(*keyspace); };
@@ -201,15 +198,15 @@ int AwaitPolicy(Context& context, client::Client* client, client::KeyspaceInfo* 
       return WaitState::Unseen(polled);
     }
     if (polled.changed) {
-      return WaitState::Ended(context.FailAs(kExitRefused, "CANCELLED", kReplacedChange));
+      return WaitState::Ended(CommandError(kExitRefused, "CANCELLED", kReplacedChange));
     }
     *keyspace = std::move(polled.keyspace);
     return known();
   });
 }
 
-int RunKeyspaceResize(Context& context, client::Client* client, const KeyspaceFlags& flags,
-                      const Repartition& copy) {
+absl::Status RunKeyspaceResize(Context& context, client::Client* client, const KeyspaceFlags& flags,
+                               const Repartition& copy) {
   kv::v1::ResizeKeyspaceRequest request;
   request.set_name(flags.name);
   request.set_replicas(copy.request.replicas());
@@ -217,20 +214,18 @@ int RunKeyspaceResize(Context& context, client::Client* client, const KeyspaceFl
   if (!result.ok()) {
     return ReasonOf(result.status) == kv::v1::REASON_NEEDS_RAFT
                ? RunRepartition(context, client, copy)
-               : context.Fail(result);
+               : context.Check(result);
   }
   client::KeyspaceInfo keyspace = client::KeyspaceOf(result.response.keyspace());
   client::Policy from = keyspace.policy;
   from.replicas = result.response.replicas_before();
   if (flags.wait && !flags.dry_run) {
     context.NoteApplied(kAcceptedChange);
-    if (const int code = AwaitResize(context, client, &keyspace); code != kExitDone) {
-      return code;
-    }
+    RETURN_IF_ERROR(AwaitResize(context, client, &keyspace));
   }
   PrintChange(context, keyspace, client::ExplainChange(from, keyspace.policy),
               from != keyspace.policy && !flags.dry_run, PartitionsToResize(keyspace));
-  return kExitDone;
+  return absl::OkStatus();
 }
 
 int64_t SettingsGiven(const KeyspaceFlags& flags) {
@@ -240,8 +235,8 @@ int64_t SettingsGiven(const KeyspaceFlags& flags) {
 }
 
 // Changes partitions, replication or replicas, or cancels such a change.
-int RunKeyspaceReshape(Context& context, client::Client* client, const KeyspaceFlags& flags,
-                       const client::PolicyKnobs& knobs) {
+absl::Status RunKeyspaceReshape(Context& context, client::Client* client,
+                                const KeyspaceFlags& flags, const client::PolicyKnobs& knobs) {
   Repartition copy{.dry_run = flags.dry_run, .wait = flags.wait};
   copy.request.set_name(flags.name);
   copy.request.set_partitions(knobs.partitions.value_or(0));
@@ -253,7 +248,7 @@ int RunKeyspaceReshape(Context& context, client::Client* client, const KeyspaceF
   const int own =
       (knobs.partitions ? 1 : 0) + (knobs.replicas ? 1 : 0) + (knobs.replication ? 1 : 0);
   if (SettingsGiven(flags) != (flags.cancel ? 0 : own)) {
-    return context.FailUsage(
+    return UsageError(
         flags.cancel ? "--cancel takes no settings"
                      : "--partitions, --replication and --replicas are changed alone: use another "
                        "command for the rest");
@@ -262,57 +257,45 @@ int RunKeyspaceReshape(Context& context, client::Client* client, const KeyspaceF
                                     : RunRepartition(context, client, copy);
 }
 
-int RunKeyspaceAlter(Context& context, client::Client* client, const KeyspaceFlags& flags) {
-  const auto knobs = KnobsOf(flags.policy);
-  if (!knobs.ok()) {
-    return context.FailUsage(knobs.status());
-  }
-  if (flags.cancel || knobs->partitions || knobs->replication || knobs->replicas) {
-    return RunKeyspaceReshape(context, client, flags, *knobs);
+absl::Status RunKeyspaceAlter(Context& context, client::Client* client,
+                              const KeyspaceFlags& flags) {
+  ASSIGN_OR_RETURN(const auto knobs, AsUsage(KnobsOf(flags.policy)));
+  if (flags.cancel || knobs.partitions || knobs.replication || knobs.replicas) {
+    return RunKeyspaceReshape(context, client, flags, knobs);
   }
   if (flags.wait && !flags.dry_run && SettingsGiven(flags) == 0) {
-    if (const int code = AwaitAnyCopy(context, client, flags.name); code != kExitDone) {
-      return code;
-    }
+    RETURN_IF_ERROR(AwaitAnyCopy(context, client, flags.name));
   }
   client::AdminOptions options = context.admin_options();
   if (AsksForLinearizable(context, flags)) {
     options.dry_run = true;
-    const auto planned = client->AlterKnobs(flags.name, *knobs, options);
-    if (!planned.ok()) {
-      return context.Fail(planned);
-    }
+    const auto planned = client->AlterKnobs(flags.name, knobs, options);
+    RETURN_IF_ERROR(context.Check(planned));
     if (IsNonAtomicQuorum(client::TargetPolicy(planned.keyspace))) {
-      return RefuseLinearizable(context);
+      return RefuseLinearizable();
     }
   }
   options.dry_run = flags.dry_run;
-  auto result = client->AlterKnobs(flags.name, *knobs, options);
+  auto result = client->AlterKnobs(flags.name, knobs, options);
   const bool changed = result.changed && !flags.dry_run;
-  if (!result.ok()) {
-    return context.Fail(result);
-  }
+  RETURN_IF_ERROR(context.Check(result));
   const client::Policy from = result.from;
   const client::Policy to = client::TargetPolicy(result.keyspace);
   if (flags.wait && !flags.dry_run) {
     if (SettingsGiven(flags) > 0) {
       context.NoteApplied(kAcceptedChange);
     }
-    if (const int code = AwaitPolicy(context, client, &result.keyspace); code != kExitDone) {
-      return code;
-    }
+    RETURN_IF_ERROR(AwaitPolicy(context, client, &result.keyspace));
   }
   PrintChange(context, result.keyspace, client::ExplainChange(from, to), changed);
-  return kExitDone;
+  return absl::OkStatus();
 }
 
-int ListHiddenKeyspaces(Context& context, client::Client* client) {
+absl::Status ListHiddenKeyspaces(Context& context, client::Client* client) {
   kv::v1::GetClusterStateRequest request;
   request.set_with_hidden(true);
   const auto state = CallMetaLeader(client, request, context.admin_options());
-  if (!state.ok()) {
-    return context.Fail(state);
-  }
+  RETURN_IF_ERROR(context.Check(state));
   Table table({"keyspace", "state", "kept for"});
   Json all = Json::array();
   for (const kv::v1::Keyspace& keyspace : state.response.keyspaces()) {
@@ -325,24 +308,22 @@ int ListHiddenKeyspaces(Context& context, client::Client* client) {
     }
   }
   context.Print(table, {{"keyspaces", std::move(all)}}, "keyspaces");
-  return kExitDone;
+  return absl::OkStatus();
 }
 
-int RunKeyspaceList(Context& context, client::Client* client, const KeyspaceFlags& flags) {
+absl::Status RunKeyspaceList(Context& context, client::Client* client, const KeyspaceFlags& flags) {
   if (flags.hidden) {
     return ListHiddenKeyspaces(context, client);
   }
   const auto state = client->GetClusterState(context.admin_options());
-  if (!state.ok()) {
-    return context.Fail(state);
-  }
+  RETURN_IF_ERROR(context.Check(state));
   Json keyspaces = Json::array();
   for (const auto& keyspace : state.state.keyspaces) {
     keyspaces.push_back(KeyspaceJson(keyspace));
   }
   context.Print(KeyspaceTable(state.state.keyspaces), {{"keyspaces", std::move(keyspaces)}},
                 "keyspaces");
-  return kExitDone;
+  return absl::OkStatus();
 }
 
 // Returns how many partitions no node reported.
@@ -367,22 +348,17 @@ size_t PrintSizes(Context& context, const std::vector<KeyspaceSize>& keyspaces) 
   return all_missing;
 }
 
-int RunKeyspaceStats(Context& context, const KeyspaceFlags& flags) {
-  NodeStatuses answers;
-  if (int code = kExitDone; !AskNodes(context, &answers, &code)) {
-    return code;
-  }
+absl::Status RunKeyspaceStats(Context& context, const KeyspaceFlags& flags) {
+  ASSIGN_OR_RETURN(const NodeStatuses answers, AskNodes(context));
   const KeyspaceSizes sizes = AskSizes(context, answers, flags.name);
-  if (!sizes.ok()) {
-    return context.Fail(sizes);
-  }
+  RETURN_IF_ERROR(context.Check(sizes));
   const size_t missing = PrintSizes(context, sizes.keyspaces);
   std::fflush(stdout);
-  return missing == 0 ? kExitDone
-                      : context.FailAs(kExitCannotServe, "cannot-serve",
-                                       fmt::format("{} partitions are left out: their nodes do not "
-                                                   "answer, or run an earlier version",
-                                                   missing));
+  return missing == 0 ? absl::OkStatus()
+                      : CommandError(kExitCannotServe, "cannot-serve",
+                                     fmt::format("{} partitions are left out: their nodes do not "
+                                                 "answer, or run an earlier version",
+                                                 missing));
 }
 
 void AddKeyspaceCreate(Command& keyspace, KeyspaceFlags& flags) {

@@ -35,8 +35,8 @@ SizedReplicas BestReplicas(const std::vector<client::ListReplicasResult>& answer
 KeyspaceSizes AskSizes(Context& context, const NodeStatuses& answers, const std::string& name) {
   const std::vector<client::Node> nodes = NodesThatAnswer(answers);
   const auto lists = FanOut<client::ListReplicasResult>(nodes.size(), [&](size_t i, auto done) {
-    context.Connect()->ReplicaSizesAsync(nodes[i].address, name, context.admin_options(),
-                                         std::move(done));
+    context.client()->ReplicaSizesAsync(nodes[i].address, name, context.admin_options(),
+                                        std::move(done));
   });
   if (!lists.empty() && std::ranges::none_of(lists, &client::Result::ok)) {
     return {static_cast<const client::Result&>(lists.front())};

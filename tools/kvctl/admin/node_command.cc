@@ -9,6 +9,7 @@
 
 #include "absl/strings/numbers.h"
 #include "client/src/transport/node_error.h"
+#include "common/status_macros.h"
 #include "fmt/format.h"
 #include "tools/kvctl/admin/node_statuses.h"
 #include "tools/kvctl/admin/wait_loop.h"
@@ -35,17 +36,13 @@ struct DrainFlags {
   bool yes = false;  // remove
 };
 
-int RunNodeList(Context& context) {
-  NodeStatuses answers;
-  int code = kExitDone;
-  if (!AskNodes(context, &answers, &code)) {
-    return code;
-  }
+absl::Status RunNodeList(Context& context) {
+  ASSIGN_OR_RETURN(const NodeStatuses answers, AskNodes(context));
   context.Print(context.format() == Format::kTable
                     ? NodeTableForTerminal(answers, nullptr, /*with_removed=*/true)
                     : NodeTable(answers),
                 {{"nodes", NodesJson(answers)}}, "nodes");
-  return kExitDone;
+  return absl::OkStatus();
 }
 
 // For a person: a size with its unit, a list or a long path over several lines.
@@ -70,7 +67,8 @@ std::vector<std::string> LinesOf(const client::NodeSetting& setting) {
   return lines;
 }
 
-int PrintSettings(Context& context, const client::NodeStatus& node, const std::string& part) {
+absl::Status PrintSettings(Context& context, const client::NodeStatus& node,
+                           const std::string& part) {
   Table table({"setting", "value", "from"});
   auto all = Json::array();
   for (const client::NodeSetting& setting : node.settings) {
@@ -87,19 +85,20 @@ int PrintSettings(Context& context, const client::NodeStatus& node, const std::s
     all.push_back({{"setting", setting.name}, {"value", setting.value}, {"from", from}});
   }
   if (all.empty()) {
-    return context.FailAs(kExitNotFound, "not-found",
-                          fmt::format("no setting has '{}' in its name", Printable(part)));
+    return CommandError(kExitNotFound, "not-found",
+                        fmt::format("no setting has '{}' in its name", Printable(part)));
   }
   context.Print(table, {{"node", node.node_id}, {"settings", std::move(all)}}, "settings");
-  return kExitDone;
+  return absl::OkStatus();
 }
 
-int RunNodeSettings(Context& context, client::Client* client, const NodeSettingsFlags& flags) {
+absl::Status RunNodeSettings(Context& context, client::Client* client,
+                             const NodeSettingsFlags& flags) {
   uint64_t number = 0;
   const bool names_node = absl::SimpleAtoi(flags.node, &number);
   const uint64_t node_id = names_node ? number : 0;
   if (!names_node && (!flags.part.empty() || flags.node.find(':') != std::string::npos)) {
-    return context.FailUsage("NODE is an id from kvctl node list");
+    return UsageError("NODE is an id from kvctl node list");
   }
   std::string address = FirstAddress(context.options());
   if (node_id != 0) {
@@ -108,9 +107,9 @@ int RunNodeSettings(Context& context, client::Client* client, const NodeSettings
     const auto node = std::find_if(nodes.begin(), nodes.end(),
                                    [node_id](const auto& each) { return each.id == node_id; });
     if (node == nodes.end()) {
-      return state.ok() ? context.FailAs(kExitNotFound, "not-found",
-                                         fmt::format("there is no node {}", node_id))
-                        : context.Fail(state);
+      return state.ok() ? CommandError(kExitNotFound, "not-found",
+                                       fmt::format("there is no node {}", node_id))
+                        : context.Check(state);
     }
     address = node->address;
   }
@@ -119,15 +118,15 @@ int RunNodeSettings(Context& context, client::Client* client, const NodeSettings
   })[0];
   if (!answer.ok()) {
     answer.status = client::ErrorAtNode(address, answer.status);
-    return context.Fail(answer);
+    return context.Check(answer);
   }
   if (node_id != 0 && answer.node.node_id != node_id) {
-    return context.FailAs(kExitUnreachable, "unreachable",
-                          fmt::format("node {} answers at its address", answer.node.node_id));
+    return CommandError(kExitUnreachable, "unreachable",
+                        fmt::format("node {} answers at its address", answer.node.node_id));
   }
   if (answer.node.settings.empty()) {
-    return context.FailAs(kExitRefused, "not-available-yet",
-                          "the node runs an earlier version, which does not report them");
+    return CommandError(kExitRefused, "not-available-yet",
+                        "the node runs an earlier version, which does not report them");
   }
   return PrintSettings(context, answer.node, names_node ? flags.part : flags.node);
 }
@@ -215,8 +214,8 @@ bool MetaLeaderNamesLastCopies(Context& context, client::Client* client) {
       });
 }
 
-// Waits until the node can be stopped. Returns the exit code.
-int AwaitDrain(Context& context, client::Client* client, uint64_t node) {
+// Waits until the node can be stopped.
+absl::Status AwaitDrain(Context& context, client::Client* client, uint64_t node) {
   int silent = 0;
   ClusterLink link = LinkOf(context);
   const auto look = [&] {
@@ -243,8 +242,8 @@ int AwaitDrain(Context& context, client::Client* client, uint64_t node) {
   return WaitUntilEnded(context, look(), look);
 }
 
-// Waits until the node leads only partitions that have no other replica. Returns the exit code.
-int AwaitLeadersGone(Context& context, ClusterLink& link, uint64_t node) {
+// Waits until the node leads only partitions that have no other replica.
+absl::Status AwaitLeadersGone(Context& context, ClusterLink& link, uint64_t node) {
   const auto look = [&] {
     NodeStatuses answers;
     if (const client::Result asked = AskForHealth(link, &answers); !asked.ok()) {
@@ -270,19 +269,15 @@ int AwaitLeadersGone(Context& context, ClusterLink& link, uint64_t node) {
   return WaitUntilEnded(context, look(), look);
 }
 
-int DrainLeaders(Context& context, client::Client* client, const DrainFlags& flags) {
+absl::Status DrainLeaders(Context& context, client::Client* client, const DrainFlags& flags) {
   const auto result =
       client->DrainLeaders(flags.node, flags.undo, context.admin_options(flags.dry_run));
-  if (!result.ok()) {
-    return context.Fail(result);
-  }
+  RETURN_IF_ERROR(context.Check(result));
   const bool waits = flags.wait && !flags.undo && !flags.dry_run;
   if (waits) {
     context.NoteApplied("the drain was accepted, and kvctl node list shows the leaders");
     ClusterLink link = LinkOf(context);
-    if (const int code = AwaitLeadersGone(context, link, flags.node); code != kExitDone) {
-      return code;
-    }
+    RETURN_IF_ERROR(AwaitLeadersGone(context, link, flags.node));
   }
   if (!context.brief()) {
     Table table({"node", "leaders drained"});
@@ -297,22 +292,18 @@ int DrainLeaders(Context& context, client::Client* client, const DrainFlags& fla
                                flags.dry_run ? "would hand over"
                                : waits       ? "has handed over"
                                              : "hands over"));
-  return kExitDone;
+  return absl::OkStatus();
 }
 
-int RunNodeDrain(Context& context, client::Client* client, const DrainFlags& flags) {
+absl::Status RunNodeDrain(Context& context, client::Client* client, const DrainFlags& flags) {
   if (flags.leaders) {
     return DrainLeaders(context, client, flags);
   }
   auto result = client->DrainNode(flags.node, flags.undo, context.admin_options(flags.dry_run));
-  if (!result.ok()) {
-    return context.Fail(result);
-  }
+  RETURN_IF_ERROR(context.Check(result));
   if (flags.wait && !flags.undo && !flags.dry_run) {
     context.NoteApplied("the drain was accepted, and kvctl tasks shows how far it is");
-    if (const int code = AwaitDrain(context, client, flags.node); code != kExitDone) {
-      return code;
-    }
+    RETURN_IF_ERROR(AwaitDrain(context, client, flags.node));
     result.moves.clear();
   }
   if (context.brief()) {
@@ -320,10 +311,10 @@ int RunNodeDrain(Context& context, client::Client* client, const DrainFlags& fla
   } else {
     PrintMoves(context, flags.node, result, result.changed && !flags.dry_run);
   }
-  return kExitDone;
+  return absl::OkStatus();
 }
 
-int RunNodeRemove(Context& context, client::Client* client, const DrainFlags& flags) {
+absl::Status RunNodeRemove(Context& context, client::Client* client, const DrainFlags& flags) {
   auto result = client->RemoveNode(flags.node, context.admin_options(/*dry_run=*/true));
   const std::string loss = LossText(result);
   const bool reported = !result.ok() || !loss.empty() || MetaLeaderNamesLastCopies(context, client);
@@ -344,7 +335,7 @@ int RunNodeRemove(Context& context, client::Client* client, const DrainFlags& fl
       flags.node);
   // Do not prompt for a removal that would be refused.
   if (asks && (!can_ask || (result.ok() && !Confirm(warning, fmt::to_string(flags.node))))) {
-    return context.FailUsage(
+    return UsageError(
         fmt::format("not confirmed; nothing was removed (--yes skips the confirmation){}",
                     context.json() && !loss.empty() ? "; " + loss : ""));
   }
@@ -356,14 +347,12 @@ int RunNodeRemove(Context& context, client::Client* client, const DrainFlags& fl
       fmt::print(stderr, "{}", Wrapped(lost));
     }
   }
-  if (!result.ok()) {
-    return FailAtMetaLeader(context, result);
-  }
+  RETURN_IF_ERROR(CheckMetaCall(context, result));
   if (!context.brief()) {
     PrintMoves(context, flags.node, result, result.changed && !flags.dry_run, reported);
   }
   context.Remark(RemovalText(flags, result));
-  return kExitDone;
+  return absl::OkStatus();
 }
 
 }  // namespace

@@ -6,6 +6,7 @@
 
 #include "absl/status/status.h"
 #include "common/address.h"
+#include "common/status_macros.h"
 #include "fmt/format.h"
 #include "tools/kvctl/output/text_format.h"
 
@@ -206,18 +207,13 @@ client::AdminOptions OptionsForStatus(Duration timeout, const std::string& addre
   return options;
 }
 
-bool AskNodes(Context& context, NodeStatuses* answers, int* code,
-              client::Result (*ask)(ClusterLink&, NodeStatuses*)) {
-  if (context.Connect() == nullptr) {
-    *code = kExitUsage;
-    return false;
-  }
+absl::StatusOr<NodeStatuses> AskNodes(Context& context,
+                                      client::Result (*ask)(ClusterLink&, NodeStatuses*)) {
+  RETURN_IF_ERROR(context.Connect().status());
   ClusterLink link = LinkOf(context);
-  const client::Result asked = ask(link, answers);
-  if (!asked.ok()) {
-    *code = context.Fail(asked);
-  }
-  return asked.ok();
+  NodeStatuses answers;
+  RETURN_IF_ERROR(context.Check(ask(link, &answers)));
+  return answers;
 }
 
 client::Result AskNodes(ClusterLink& link, NodeStatuses* answers) {
@@ -287,7 +283,7 @@ bool IsTransient(client::Reason reason) {
          reason == client::Reason::kCannotServe || reason == client::Reason::kOverloaded;
 }
 
-int FailAtMetaLeader(Context& context, client::Result result) {
+absl::Status CheckMetaCall(Context& context, client::Result result) {
   if (result.reason == client::Reason::kCannotServe) {
     result.status = absl::Status(
         result.status.code(),
@@ -295,7 +291,7 @@ int FailAtMetaLeader(Context& context, client::Result result) {
             "{}; where the meta group has lost its majority for good, see kvctl cluster recover",
             std::string(result.status.message())));
   }
-  return context.Fail(result);
+  return context.Check(result);
 }
 
 uint64_t MetaLeader(const client::ClusterState& state) {
@@ -383,8 +379,8 @@ client::Result NoKeyspace(const std::string& keyspace) {
   return result;
 }
 
-int FailNoKeyspace(Context& context, const std::string& keyspace) {
-  return context.Fail(NoKeyspace(keyspace));
+absl::Status NoKeyspaceError(Context& context, const std::string& keyspace) {
+  return context.Check(NoKeyspace(keyspace));
 }
 
 }  // namespace quorate::kvctl

@@ -40,9 +40,10 @@ client::AdminOptions OptionsForStatus(Duration timeout, const std::string& addre
 client::Result AskNodes(ClusterLink& link, NodeStatuses* answers);
 // The same, with each node's replicas, and the meta leader's tasks if it answers.
 client::Result AskForHealth(ClusterLink& link, NodeStatuses* answers);
-// Runs one of these two for a command. Reports a failure, and sets *code for it.
-bool AskNodes(Context& context, NodeStatuses* answers, int* code,
-              client::Result (*ask)(ClusterLink&, NodeStatuses*) = AskNodes);
+// Runs one of these two for a command.
+absl::StatusOr<NodeStatuses> AskNodes(Context& context,
+                                      client::Result (*ask)(ClusterLink&,
+                                                            NodeStatuses*) = AskNodes);
 std::vector<client::Node> NodesThatAnswer(const NodeStatuses& answers);
 
 // Returns whether some node gets heartbeats from this one.
@@ -50,8 +51,8 @@ bool IsHeardByOthers(const NodeStatuses& answers, uint64_t node_id);
 
 // Returns whether a command that polls should go on after such a failure.
 bool IsTransient(client::Reason reason);
-// Like Context::Fail, but adds advice for a meta group that has no leader.
-int FailAtMetaLeader(Context& context, client::Result result);
+// Like Context::Check, but adds advice for a meta group that has no leader.
+absl::Status CheckMetaCall(Context& context, client::Result result);
 
 // Returns 0 if no leader is known.
 uint64_t MetaLeader(const client::ClusterState& state);
@@ -78,7 +79,7 @@ Json NodesJson(const NodeStatuses& answers, const NodeStatuses* before = nullptr
 std::string BlockerOf(Context& context, client::Client* client,
                       const std::function<bool(const client::ClusterTask&)>& is_meant);
 [[nodiscard]] client::Result NoKeyspace(const std::string& keyspace);
-int FailNoKeyspace(Context& context, const std::string& keyspace);
+absl::Status NoKeyspaceError(Context& context, const std::string& keyspace);
 
 }  // namespace quorate::kvctl
 

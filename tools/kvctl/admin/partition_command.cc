@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "common/routing_key.h"
+#include "common/status_macros.h"
 #include "fmt/format.h"
 #include "tools/kvctl/admin/node_statuses.h"
 #include "tools/kvctl/admin/policy_text.h"
@@ -132,21 +133,20 @@ std::string_view VoteOf(const client::ReplicaStatus* leader, uint64_t incarnatio
   return in(leader->learners) ? "learner" : "none";
 }
 
-int RunPartitionList(Context& context, client::Client* /*client*/, const PartitionFlags& flags) {
+absl::Status RunPartitionList(Context& context, client::Client* /*client*/,
+                              const PartitionFlags& flags) {
   const auto state = AskWholeState(context);
-  if (!state.ok()) {
-    return context.Fail(state);
-  }
+  RETURN_IF_ERROR(context.Check(state));
   const client::KeyspaceInfo* keyspace = FindKeyspace(state.state, flags.keyspace);
   if (keyspace == nullptr) {
-    return FailNoKeyspace(context, flags.keyspace);
+    return NoKeyspaceError(context, flags.keyspace);
   }
   ClusterLink link = LinkOf(context);
   const ReplicaStatuses answers =
       AskReplicas(link, state.state.nodes, flags.keyspace, flags.checksum);
   for (const auto& [node, answer] : answers) {
     if (answer.reason == client::Reason::kNotAuthorised) {  // it would look like an outage
-      return context.Fail(answer);
+      return context.Check(answer);
     }
   }
   Json partitions = Json::array();
@@ -167,22 +167,20 @@ int RunPartitionList(Context& context, client::Client* /*client*/, const Partiti
   }
   context.Print(table, {{"keyspace", flags.keyspace}, {"partitions", std::move(partitions)}},
                 "partitions");
-  return kExitDone;
+  return absl::OkStatus();
 }
 
-int RunPartitionDescribe(Context& context, client::Client* /*client*/,
-                         const PartitionFlags& flags) {
+absl::Status RunPartitionDescribe(Context& context, client::Client* /*client*/,
+                                  const PartitionFlags& flags) {
   const auto state = AskWholeState(context);
-  if (!state.ok()) {
-    return context.Fail(state);
-  }
+  RETURN_IF_ERROR(context.Check(state));
   const client::KeyspaceInfo* keyspace = FindKeyspace(state.state, flags.keyspace);
   if (keyspace == nullptr) {
-    return FailNoKeyspace(context, flags.keyspace);
+    return NoKeyspaceError(context, flags.keyspace);
   }
   if (flags.partition >= keyspace->partitions.size()) {
-    return context.FailUsage(fmt::format("PARTITION: {} has partitions 0 to {}", flags.keyspace,
-                                         keyspace->partitions.size() - 1));
+    return UsageError(fmt::format("PARTITION: {} has partitions 0 to {}", flags.keyspace,
+                                  keyspace->partitions.size() - 1));
   }
   const client::Partition& partition = keyspace->partitions[flags.partition];
   client::Partition both = partition;
@@ -215,21 +213,19 @@ int RunPartitionDescribe(Context& context, client::Client* /*client*/,
                  {"term", view.term},
                  {"replicas", std::move(view.replicas)}},
                 "replicas");
-  return kExitDone;
+  return absl::OkStatus();
 }
 
-int RunLocate(Context& context, client::Client* client, const PartitionFlags& flags) {
+absl::Status RunLocate(Context& context, client::Client* client, const PartitionFlags& flags) {
   const auto key = ReadByteArgument(flags.key, context.options().encoding);
   if (!key.ok()) {
-    return context.FailUsage("KEY: " + std::string(key.status().message()));
+    return UsageError("KEY: " + std::string(key.status().message()));
   }
   const auto state = client->GetClusterState(context.admin_options());
-  if (!state.ok()) {
-    return context.Fail(state);
-  }
+  RETURN_IF_ERROR(context.Check(state));
   const client::KeyspaceInfo* keyspace = FindKeyspace(state.state, flags.keyspace);
   if (keyspace == nullptr || keyspace->partitions.empty()) {
-    return FailNoKeyspace(context, flags.keyspace);
+    return NoKeyspaceError(context, flags.keyspace);
   }
   const RoutingRule rule =
       keyspace->policy.routing == client::Routing::kWhole ? RoutingRule::kWhole : RoutingRule::kTag;
@@ -257,7 +253,7 @@ int RunLocate(Context& context, client::Client* client, const PartitionFlags& fl
   json["leader_node"] = leader_node;
   json["nodes"] = std::move(node_ids);
   context.Print(table, json);
-  return kExitDone;
+  return absl::OkStatus();
 }
 
 constexpr size_t kZoneWidth = 56;
@@ -275,15 +271,14 @@ std::string ExplanationText(const client::ExplainPartitionResult& result) {
               "then the least full node, and in a new keyspace last by the order of the ring."));
 }
 
-int RunPartitionExplain(Context& context, client::Client* client, const PartitionFlags& flags) {
+absl::Status RunPartitionExplain(Context& context, client::Client* client,
+                                 const PartitionFlags& flags) {
   const auto result =
       client->ExplainPartition(flags.keyspace, flags.partition, context.admin_options());
-  if (!result.ok()) {
-    return FailAtMetaLeader(context, result);
-  }
+  RETURN_IF_ERROR(CheckMetaCall(context, result));
   if (context.format() == Format::kTable) {
     context.Write(ExplanationText(result));
-    return kExitDone;
+    return absl::OkStatus();
   }
   Table table({"node", "replica", "zone", "why"});
   auto nodes = Json::array();
@@ -301,7 +296,7 @@ int RunPartitionExplain(Context& context, client::Client* client, const Partitio
                  {"outlook", result.outlook}},
                 "nodes");
   context.Remark("next: " + Printable(result.outlook));
-  return kExitDone;
+  return absl::OkStatus();
 }
 
 }  // namespace

@@ -4,6 +4,7 @@
 #include <string>
 #include <vector>
 
+#include "common/status_macros.h"
 #include "fmt/format.h"
 #include "tools/kvctl/admin/node_statuses.h"
 #include "tools/kvctl/admin/replica_statuses.h"
@@ -24,9 +25,9 @@ struct MoveFlags {
   bool dry_run = false;
 };
 
-// Waits until a state newer than `begun` shows no move, and updates it. Returns the exit code.
-int AwaitMove(Context& context, client::Client* client, const MoveFlags& flags,
-              client::Partition* begun) {
+// Waits until a state newer than `begun` shows no move, and updates it.
+absl::Status AwaitMove(Context& context, client::Client* client, const MoveFlags& flags,
+                       client::Partition* begun) {
   const uint64_t epoch = begun->epoch;
   const WaitState moving = WaitState::Pending([&] {
     return fmt::format("{}/{} is on its way to nodes {} (--cancel cancels the move){}",
@@ -43,8 +44,8 @@ int AwaitMove(Context& context, client::Client* client, const MoveFlags& flags,
     }
     const client::Partition* now = FindPartition(state.state, flags.keyspace, flags.partition);
     if (now == nullptr || now->group_id != begun->group_id) {
-      return WaitState::Ended(context.FailAs(kExitNotFound, "KEYSPACE_NOT_FOUND",
-                                             "the keyspace was dropped meanwhile"));
+      return WaitState::Ended(
+          CommandError(kExitNotFound, "KEYSPACE_NOT_FOUND", "the keyspace was dropped meanwhile"));
     }
     if (now->epoch >= begun->epoch) {
       *begun = *now;
@@ -53,33 +54,31 @@ int AwaitMove(Context& context, client::Client* client, const MoveFlags& flags,
   });
 }
 
-// Returns kExitDone unless --cancel would hit another move than the one that --from and --to name.
-int CheckMoveToCancel(Context& context, client::Client* client, const MoveFlags& flags) {
+// Fails if --cancel would hit another move than the one that --from and --to name.
+absl::Status CheckMoveToCancel(Context& context, client::Client* client, const MoveFlags& flags) {
   if (!flags.cancel || (flags.from == 0 && flags.to == 0)) {
-    return kExitDone;
+    return absl::OkStatus();
   }
   const auto state = AskWholeState(context);
-  if (!state.ok()) {
-    return context.Fail(state);
-  }
+  RETURN_IF_ERROR(context.Check(state));
   const client::Partition* open = FindPartition(state.state, flags.keyspace, flags.partition);
   if (open == nullptr || open->coming.empty()) {
-    return kExitDone;
+    return absl::OkStatus();
   }
   const bool leaves = Holds(open->replicas, flags.from) && !Holds(open->coming, flags.from);
   const bool arrives = Holds(open->coming, flags.to) && !Holds(open->replicas, flags.to);
   if ((flags.from == 0 || leaves) && (flags.to == 0 || arrives)) {
-    return kExitDone;
+    return absl::OkStatus();
   }
   // A move that was cancelled runs backwards, and cancelling it again changes nothing.
   const auto trial = client->CancelMove(flags.keyspace, flags.partition,
                                         {.timeout = context.options().timeout, .dry_run = true});
   if (!trial.ok() || !trial.changed) {
-    return trial.ok() ? kExitDone : context.Fail(trial);
+    return context.Check(trial);
   }
-  return context.FailAs(kExitRefused, "refused",
-                        "the open move is between other nodes, so it was not cancelled; kvctl "
-                        "partition describe shows it");
+  return CommandError(kExitRefused, "refused",
+                      "the open move is between other nodes, so it was not cancelled; kvctl "
+                      "partition describe shows it");
 }
 
 void PrintMove(Context& context, const MoveFlags& flags, const client::Partition& partition,
@@ -139,13 +138,11 @@ client::TransferLeaderResult AskLeader(Context& context, client::Client* client,
   return result;
 }
 
-int RunPartitionMove(Context& context, client::Client* client, const MoveFlags& flags) {
+absl::Status RunPartitionMove(Context& context, client::Client* client, const MoveFlags& flags) {
   if (!flags.cancel && (flags.from == 0 || flags.to == 0)) {
-    return context.FailUsage("--from and --to are required, except with --cancel");
+    return UsageError("--from and --to are required, except with --cancel");
   }
-  if (const int code = CheckMoveToCancel(context, client, flags); code != kExitDone) {
-    return code;
-  }
+  RETURN_IF_ERROR(CheckMoveToCancel(context, client, flags));
   const client::AdminOptions options = context.admin_options(flags.dry_run);
   auto result = flags.cancel ? client->CancelMove(flags.keyspace, flags.partition, options)
                              : client->MovePartition({.keyspace = flags.keyspace,
@@ -153,46 +150,38 @@ int RunPartitionMove(Context& context, client::Client* client, const MoveFlags& 
                                                       .from_node = flags.from,
                                                       .to_node = flags.to},
                                                      options);
-  if (!result.ok()) {
-    return context.Fail(result);
-  }
+  RETURN_IF_ERROR(context.Check(result));
   if (flags.wait && !flags.dry_run && !result.partition.coming.empty()) {
     context.NoteApplied(fmt::format("the {} was accepted, and kvctl tasks shows how far it is",
                                     flags.cancel ? "cancellation" : "move"));
-    if (const int code = AwaitMove(context, client, flags, &result.partition); code != kExitDone) {
-      return code;
-    }
+    RETURN_IF_ERROR(AwaitMove(context, client, flags, &result.partition));
     if (!flags.cancel && !Holds(result.partition.replicas, flags.to)) {
-      return context.FailAs(kExitRefused, "CANCELLED", "the move was cancelled meanwhile");
+      return CommandError(kExitRefused, "CANCELLED", "the move was cancelled meanwhile");
     }
   }
   PrintMove(context, flags, result.partition, result.changed);
-  return kExitDone;
+  return absl::OkStatus();
 }
 
-int RunTransferLeader(Context& context, client::Client* client, const MoveFlags& flags) {
+absl::Status RunTransferLeader(Context& context, client::Client* client, const MoveFlags& flags) {
   const auto state = AskWholeState(context);
-  if (!state.ok()) {
-    return context.Fail(state);
-  }
+  RETURN_IF_ERROR(context.Check(state));
   const client::Partition* partition = FindPartition(state.state, flags.keyspace, flags.partition);
   if (partition == nullptr) {
-    return context.FailAs(
+    return CommandError(
         kExitNotFound, "KEYSPACE_NOT_FOUND",
         fmt::format("no partition {} of a keyspace {}", flags.partition, flags.keyspace));
   }
   const auto result =
       AskLeader(context, client, state.state, *partition,
                 {.keyspace = flags.keyspace, .partition = flags.partition, .to_node = flags.to});
-  if (!result.ok()) {
-    return context.Fail(result);
-  }
+  RETURN_IF_ERROR(context.Check(result));
   Table table({"keyspace", "partition", "leader"});
   table.Add({flags.keyspace, fmt::to_string(flags.partition), fmt::to_string(result.leader_node)});
   context.Print(table, {{"keyspace", flags.keyspace},
                         {"partition", flags.partition},
                         {"leader_node", result.leader_node}});
-  return kExitDone;
+  return absl::OkStatus();
 }
 
 }  // namespace

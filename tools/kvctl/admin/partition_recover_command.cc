@@ -4,6 +4,7 @@
 #include <utility>
 #include <vector>
 
+#include "common/status_macros.h"
 #include "fmt/format.h"
 #include "tools/kvctl/admin/cluster_survivor.h"
 #include "tools/kvctl/admin/node_statuses.h"
@@ -106,21 +107,18 @@ void PrintRecovery(Context& context, const RecoverFlags& flags,
                 "replicas");
 }
 
-int RunPartitionRecover(Context& context, const RecoverFlags& flags) {
+absl::Status RunPartitionRecover(Context& context, const RecoverFlags& flags) {
   if (!flags.accept_loss && !flags.dry_run) {
-    return context.FailUsage(
+    return UsageError(
         "writes that only the other replicas have are lost for good, which can leave half a "
         "transaction: --dry-run shows which replica would be used, --accept-loss does it");
   }
-  NodeStatuses nodes;
-  if (int code = kExitDone; !AskNodes(context, &nodes, &code)) {
-    return code;
-  }
-  client::Client* client = context.Connect();
+  ASSIGN_OR_RETURN(const NodeStatuses nodes, AskNodes(context));
+  client::Client* client = context.client();
   ClusterLink link = LinkOf(context);
   const client::Partition* partition = FindPartition(nodes.state, flags.keyspace, flags.partition);
   if (partition == nullptr) {
-    return context.FailAs(
+    return CommandError(
         kExitNotFound, "KEYSPACE_NOT_FOUND",
         fmt::format("no partition {} of a keyspace {}", flags.partition, flags.keyspace));
   }
@@ -128,14 +126,14 @@ int RunPartitionRecover(Context& context, const RecoverFlags& flags) {
       link, nodes.state.nodes, *FindKeyspace(nodes.state, flags.keyspace), {partition, 1});
   const std::vector<Contender> contenders = ContendersOf(*partition, answers);
   if (const std::string why = WhyNot(*partition, contenders, flags); !why.empty()) {
-    return context.FailAs(kExitRefused, "NOT_LOST", why);
+    return CommandError(kExitRefused, "NOT_LOST", why);
   }
   if (const std::string why = WhyNoMetaMajority(nodes); !why.empty()) {
-    return context.FailAs(kExitCannotServe, "cannot-serve", why);
+    return CommandError(kExitCannotServe, "cannot-serve", why);
   }
   const Contender* survivor = BestOf(*partition, contenders, flags.from);
   if (survivor == nullptr) {
-    return context.FailAs(
+    return CommandError(
         kExitCannotServe, "NO_REPLICA",
         flags.from == 0 ? "no node with a sound replica of the partition answers: start one"
                         : fmt::format("node {} has no sound replica of the partition, or does not "
@@ -143,7 +141,7 @@ int RunPartitionRecover(Context& context, const RecoverFlags& flags) {
                                       flags.from));
   }
   if (const std::string why = WhyNotReadable(link, nodes.state, flags, *survivor); !why.empty()) {
-    return context.FailAs(kExitCannotServe, "NO_REPLICA", why);
+    return CommandError(kExitCannotServe, "NO_REPLICA", why);
   }
   const auto result = client->RecoverPartition({.keyspace = flags.keyspace,
                                                 .partition = flags.partition,
@@ -151,11 +149,9 @@ int RunPartitionRecover(Context& context, const RecoverFlags& flags) {
                                                 .incarnation = survivor->ref.incarnation,
                                                 .accept_loss = flags.accept_loss},
                                                context.admin_options(flags.dry_run));
-  if (!result.ok()) {
-    return FailAtMetaLeader(context, result);
-  }
+  RETURN_IF_ERROR(CheckMetaCall(context, result));
   PrintRecovery(context, flags, contenders, *survivor, result);
-  return kExitDone;
+  return absl::OkStatus();
 }
 
 }  // namespace

@@ -7,6 +7,7 @@
 
 #include "client/src/admin/admin_call.h"
 #include "client/src/transport/node_error.h"
+#include "common/status_macros.h"
 #include "fmt/format.h"
 #include "tools/kvctl/admin/wait_loop.h"
 #include "tools/kvctl/cli/commands.h"
@@ -136,17 +137,16 @@ Sum SumOf(const Answers& answers) {
   return sum;
 }
 
-int RunRepairStatus(Context& context, client::Client* client, const RepairFlags& flags) {
+absl::Status RunRepairStatus(Context& context, client::Client* client, const RepairFlags& flags) {
   const Answers answers = AskAllNodes(context, client, flags.keyspace);
-  if (!answers.failure.ok()) {
-    return context.Fail(answers.failure);
-  }
+  RETURN_IF_ERROR(context.Check(answers.failure));
   PrintAnswers(context, answers);
-  return kExitDone;
+  return absl::OkStatus();
 }
 
-// Polls until no comparison is open, and updates `sum`. Returns the exit code.
-int AwaitRepair(Context& context, client::Client* client, const std::string& keyspace, Sum* sum) {
+// Polls until no comparison is open, and updates `sum`.
+absl::Status AwaitRepair(Context& context, client::Client* client, const std::string& keyspace,
+                         Sum* sum) {
   const auto known = [sum] {
     return sum->open == 0 ? WaitState::Ended() : WaitState::Pending([sum] {
       return fmt::format("{} of {} comparisons are open{}", sum->open, sum->comparisons,
@@ -164,11 +164,9 @@ int AwaitRepair(Context& context, client::Client* client, const std::string& key
   return WaitUntilEnded(context, known(), look, kRepairPollInterval);
 }
 
-int RunRepairRun(Context& context, client::Client* client, const RepairFlags& flags) {
+absl::Status RunRepairRun(Context& context, client::Client* client, const RepairFlags& flags) {
   Answers answers = AskAllNodes(context, client, flags.keyspace);
-  if (!answers.failure.ok()) {
-    return context.Fail(answers.failure);
-  }
+  RETURN_IF_ERROR(context.Check(answers.failure));
   const uint64_t repaired_before = SumOf(answers).keys;
   kv::v1::RunRepairRequest request;
   request.set_keyspace(flags.keyspace);
@@ -181,15 +179,11 @@ int RunRepairRun(Context& context, client::Client* client, const RepairFlags& fl
           begun, [](const auto& each) { return each.outcome != client::Outcome::kNotDone; })) {
     context.NoteApplied("kvctl repair status shows the comparisons that have begun");
   }
-  if (const client::Result failure = FirstFailure(answers.nodes, begun); !failure.ok()) {
-    return context.Fail(failure);
-  }
+  RETURN_IF_ERROR(context.Check(FirstFailure(answers.nodes, begun)));
   Sum sum = SumOf(answers);
   sum.open = sum.comparisons;
   if (flags.wait) {
-    if (const int code = AwaitRepair(context, client, flags.keyspace, &sum); code != kExitDone) {
-      return code;
-    }
+    RETURN_IF_ERROR(AwaitRepair(context, client, flags.keyspace, &sum));
   }
   // A node that restarted meanwhile counts from 0 again.
   const uint64_t repaired = sum.keys - std::min(sum.keys, repaired_before);
@@ -197,7 +191,7 @@ int RunRepairRun(Context& context, client::Client* client, const RepairFlags& fl
   table.Add({fmt::to_string(sum.comparisons), fmt::to_string(sum.open), fmt::to_string(repaired)});
   context.Print(table,
                 {{"comparisons", sum.comparisons}, {"open", sum.open}, {"keys_mended", repaired}});
-  return kExitDone;
+  return absl::OkStatus();
 }
 
 }  // namespace

@@ -2,9 +2,9 @@
 
 #include <algorithm>
 #include <string>
-#include <thread>
 
 #include "client/src/admin/policy_knobs.h"
+#include "common/status_macros.h"
 #include "fmt/format.h"
 #include "proto/error_detail.h"
 #include "quorate/explain.h"
@@ -42,8 +42,8 @@ auto StateOfKeyspace(Context& context, client::Client* client, const std::string
   return CallMetaLeader(client, request, context.admin_options());
 }
 
-// Polls until the copy in `keyspace` has ended, and updates it. Returns the exit code.
-int AwaitCopy(Context& context, client::Client* client, kv::v1::Keyspace* keyspace) {
+// Polls until the copy in `keyspace` has ended, and updates it.
+absl::Status AwaitCopy(Context& context, client::Client* client, kv::v1::Keyspace* keyspace) {
   const kv::v1::Keyspace begun = *keyspace;
   const auto known = [&] {
     const auto what = [&] { return CopyProgress(context, client, begun.name()); };
@@ -60,14 +60,14 @@ int AwaitCopy(Context& context, client::Client* client, kv::v1::Keyspace* keyspa
     }
     if (state.response.keyspaces().empty() ||
         state.response.keyspaces(0).keyspace_id() != begun.keyspace_id()) {
-      return WaitState::Ended(FailNoKeyspace(context, begun.name()));
+      return WaitState::Ended(NoKeyspaceError(context, begun.name()));
     }
     *keyspace = state.response.keyspaces(0);
     const bool goes_on =
         keyspace->copy().target_id() != 0 &&
         client::PolicyOf(keyspace->copy().to()) == client::PolicyOf(begun.copy().to());
     if (begun.copy().target_id() != 0 && keyspace->generation() == begun.generation() && !goes_on) {
-      return WaitState::Ended(context.FailAs(kExitRefused, "CANCELLED", "the copy was cancelled"));
+      return WaitState::Ended(CommandError(kExitRefused, "CANCELLED", "the copy was cancelled"));
     }
     return known();
   });
@@ -124,49 +124,58 @@ void PrintCopy(Context& context, const Repartition& asked,
 
 }  // namespace
 
-int AwaitAnyCopy(Context& context, client::Client* client, const std::string& name) {
-  for (int reads = 1;; ++reads) {
+absl::Status AwaitAnyCopy(Context& context, client::Client* client, const std::string& name) {
+  int reads = 0;
+  kv::v1::Keyspace keyspace;
+  // The first look must reach the cluster, so that wrong endpoints are not waited for.
+  const auto failed = [&](const client::Result& call) {
+    return reads == 1 ? WaitState::Ended(context.Check(call)) : WaitState::Unseen(call);
+  };
+  const auto look = [&] {
+    ++reads;
     const auto state = StateOfKeyspace(context, client, name);
     const auto& keyspaces = state.response.keyspaces();
     const auto found = std::ranges::find(keyspaces, name, &kv::v1::Keyspace::name);
     if (!state.ok() || found == keyspaces.end()) {
-      return state.ok() ? kExitDone : context.Fail(state);
+      return state.ok() ? WaitState::Ended() : failed(state);
     }
     // That node may lag. The meta leader answers an empty change with the newest state.
     kv::v1::AlterKeyspaceRequest request;
     request.set_name(name);
     request.set_policy_epoch(found->policy_epoch());
     *request.mutable_policy() = found->has_change() ? found->change().to() : found->policy();
-    auto newest = CallMetaLeader(client, request, context.admin_options(/*dry_run=*/true));
+    const auto newest = CallMetaLeader(client, request, context.admin_options(/*dry_run=*/true));
     if (newest.ok()) {
-      return AwaitCopy(context, client, newest.response.mutable_keyspace());
+      keyspace = newest.response.keyspace();
+      return WaitState::Ended();
     }
-    if (ReasonOf(newest.status) != kv::v1::REASON_STALE_EPOCH || reads == kStaleReadsMax) {
-      return context.Fail(newest);
+    if (ReasonOf(newest.status) != kv::v1::REASON_STALE_EPOCH) {
+      return failed(newest);
     }
-    std::this_thread::sleep_for(kPollInterval);
-  }
+    return reads >= kStaleReadsMax
+               ? WaitState::Ended(context.Check(newest))
+               : WaitState::Pending(
+                     [&name] { return name + ": the node that answers has an old cluster state"; });
+  };
+  RETURN_IF_ERROR(WaitUntilEnded(context, look(), look));
+  return AwaitCopy(context, client, &keyspace);
 }
 
-int RunRepartition(Context& context, client::Client* client, const Repartition& asked) {
+absl::Status RunRepartition(Context& context, client::Client* client, const Repartition& asked) {
   const auto result = CallMetaLeader(client, asked.request, context.admin_options(asked.dry_run));
   if (DetailOf(result.status).value_or(kv::v1::ErrorDetail()).field() == "accept_loss_of_raft") {
-    return context.FailUsage(
+    return UsageError(
         "--replication quorum needs --yes: conditions, counters, transactions, locks, sessions and "
         "watches end. --dry-run shows all that changes");
   }
-  if (!result.ok()) {
-    return context.Fail(result);
-  }
+  RETURN_IF_ERROR(context.Check(result));
   kv::v1::Keyspace keyspace = result.response.keyspace();
   if (asked.wait && !asked.dry_run) {
     context.NoteApplied("the change was accepted, and kvctl tasks shows how far it is");
-    if (const int code = AwaitCopy(context, client, &keyspace); code != kExitDone) {
-      return code;
-    }
+    RETURN_IF_ERROR(AwaitCopy(context, client, &keyspace));
   }
   PrintCopy(context, asked, result.response, !keyspace.has_copy());
-  return kExitDone;
+  return absl::OkStatus();
 }
 
 }  // namespace quorate::kvctl

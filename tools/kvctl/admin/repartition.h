@@ -13,10 +13,9 @@ struct Repartition {
   bool wait = false;
 };
 
-// Returns the exit code.
-int RunRepartition(Context& context, client::Client* client, const Repartition& asked);
-// Waits while the keyspace is being copied. Returns the exit code.
-int AwaitAnyCopy(Context& context, client::Client* client, const std::string& name);
+absl::Status RunRepartition(Context& context, client::Client* client, const Repartition& asked);
+// Waits while the keyspace is being copied.
+absl::Status AwaitAnyCopy(Context& context, client::Client* client, const std::string& name);
 
 }  // namespace quorate::kvctl
 

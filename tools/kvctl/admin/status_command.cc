@@ -2,17 +2,17 @@
 #include <cstdio>
 #include <optional>
 #include <string>
-#include <thread>
 #include <utility>
 #include <vector>
 
+#include "common/status_macros.h"
 #include "fmt/format.h"
 #include "tools/kvctl/admin/health.h"
 #include "tools/kvctl/admin/node_statuses.h"
 #include "tools/kvctl/admin/policy_text.h"
 #include "tools/kvctl/admin/replica_statuses.h"
+#include "tools/kvctl/admin/wait_loop.h"
 #include "tools/kvctl/cli/commands.h"
-#include "tools/kvctl/cli/duration.h"
 #include "tools/kvctl/output/json.h"
 #include "tools/kvctl/output/live_screen.h"
 
@@ -45,8 +45,8 @@ class Watch {
   Watch(Context& context, std::chrono::nanoseconds interval)
       : context_(context), interval_(interval) {}
 
-  // Returns the last poll's exit code, at once if the first fails. A `count` of 0 is unlimited.
-  int Run(uint64_t count);
+  // A `count` of 0 is unlimited.
+  absl::Status Run(uint64_t count);
 
  private:
   void Show(const NodeStatuses& answers, const NodeStatuses& before);
@@ -76,52 +76,33 @@ void Watch::Show(const NodeStatuses& answers, const NodeStatuses& before) {
   std::fflush(stdout);
 }
 
-int Watch::Run(uint64_t count) {
+absl::Status Watch::Run(uint64_t count) {
   NodeStatuses before;
-  int code = kExitDone;
-  for (uint64_t number = 1; std::ferror(stdout) == 0; ++number) {
-    NodeStatuses answers;
-    code = kExitDone;
-    if (AskNodes(context_, &answers, &code, AskForHealth)) {
-      Show(answers, before);
-      before = std::move(answers);
-      first_ = false;
-    } else if (first_) {
-      return code;
-    }
-    if (number == count) {
-      break;
-    }
-    std::this_thread::sleep_for(interval_);
-  }
-  return code;
+  return ShowRepeatedly(context_, interval_, count, [&]() -> absl::Status {
+    ASSIGN_OR_RETURN(NodeStatuses answers, AskNodes(context_, AskForHealth));
+    Show(answers, before);
+    before = std::move(answers);
+    first_ = false;
+    return absl::OkStatus();
+  });
 }
 
-int RunStatus(Context& context, const StatusFlags& flags) {
+absl::Status RunStatus(Context& context, const StatusFlags& flags) {
   if (flags.watch) {
-    const std::string text = flags.watch->empty() ? "2s" : *flags.watch;
-    const auto interval = ParseDuration(text);
-    if (!interval) {
-      return context.FailUsage(
-          fmt::format("--watch: '{}' is not a time such as 2s, 500ms or 1m", text));
-    }
-    return Watch(context, *interval).Run(flags.count);
+    ASSIGN_OR_RETURN(const auto interval, ParseWatchInterval(*flags.watch));
+    return Watch(context, interval).Run(flags.count);
   }
-  NodeStatuses answers;
-  int code = kExitDone;
-  if (!AskNodes(context, &answers, &code, AskForHealth)) {
-    return code;
-  }
+  ASSIGN_OR_RETURN(const NodeStatuses answers, AskNodes(context, AskForHealth));
   if (context.format() == Format::kTable) {
     context.WriteRaw(StatusText(context, answers, nullptr));
-    return kExitDone;
+    return absl::OkStatus();
   }
   context.Print(NodeTable(answers), StatusJson(answers, nullptr));
   std::fflush(stdout);
   for (const Finding& finding : StatusFindings(answers)) {
     context.Remark(finding.text);
   }
-  return kExitDone;
+  return absl::OkStatus();
 }
 
 }  // namespace

@@ -3,6 +3,7 @@
 #include <utility>
 #include <vector>
 
+#include "common/status_macros.h"
 #include "fmt/format.h"
 #include "fmt/ranges.h"
 #include "tools/kvctl/admin/node_statuses.h"
@@ -50,15 +51,11 @@ std::vector<uint64_t> AddRepairs(Context& context, client::Client* client,
   return silent;
 }
 
-int RunTasks(Context& context, client::Client* client) {
+absl::Status RunTasks(Context& context, client::Client* client) {
   auto listed = client->ListTasks(context.admin_options());
-  if (!listed.ok()) {
-    return FailAtMetaLeader(context, listed);
-  }
+  RETURN_IF_ERROR(CheckMetaCall(context, listed));
   const auto state = client->GetClusterState(context.admin_options());
-  if (!state.ok()) {
-    return context.Fail(state);
-  }
+  RETURN_IF_ERROR(context.Check(state));
   std::vector<TaskRow> rows;
   for (client::ClusterTask& task : listed.tasks) {
     rows.push_back(RowOf(std::move(task)));
@@ -79,7 +76,7 @@ int RunTasks(Context& context, client::Client* client) {
     context.Remark(
         fmt::format("repairs on node {} are not listed: no answer", fmt::join(silent, ", ")));
   }
-  return kExitDone;
+  return absl::OkStatus();
 }
 
 }  // namespace

@@ -23,7 +23,7 @@ class WaitLoopTest : public testing::Test {
             .reason = reason};
   }
   // Runs a wait whose looks fail for these reasons, and then see its end.
-  int WaitThrough(const std::vector<client::Reason>& reasons) {
+  absl::Status WaitThrough(const std::vector<client::Reason>& reasons) {
     size_t looks = 0;
     const auto look = [&] {
       return looks < reasons.size() ? WaitState::Unseen(Failure(reasons[looks++]))
@@ -33,9 +33,9 @@ class WaitLoopTest : public testing::Test {
                           std::chrono::milliseconds(0));
   }
   template <class Fail>
-  static nlohmann::json ErrorOf(const Fail& fail) {
+  nlohmann::json ErrorOf(const Fail& fail) {
     testing::internal::CaptureStderr();
-    const int code = fail();
+    const int code = context_.Report(fail());
     nlohmann::json error = nlohmann::json::parse(testing::internal::GetCapturedStderr())["error"];
     EXPECT_EQ(error["exit_code"], code);
     return error;
@@ -47,11 +47,24 @@ class WaitLoopTest : public testing::Test {
 TEST_F(WaitLoopTest, OutlastsAClusterThatDoesNotAnswer) {
   EXPECT_EQ(WaitThrough({client::Reason::kUnreachable, client::Reason::kDeadline,
                          client::Reason::kCannotServe, client::Reason::kOverloaded}),
-            kExitDone);
+            absl::OkStatus());
 }
 
 TEST_F(WaitLoopTest, DoesNotLookAgainOnceItHasEnded) {
-  EXPECT_EQ(WaitUntilEnded(context_, WaitState::Ended(kExitDegraded), nullptr), kExitDegraded);
+  EXPECT_EQ(
+      context_.Report(WaitUntilEnded(context_, WaitState::Ended(ExitWith(kExitDegraded)), nullptr)),
+      kExitDegraded);
+}
+
+TEST_F(WaitLoopTest, OnlyAFailureOfTheFirstRoundEndsAWatch) {
+  for (const int failing : {1, 2, 3}) {
+    int rounds = 0;
+    const absl::Status status = ShowRepeatedly(context_, {}, 3, [&] {
+      return ExitWith(++rounds == failing ? kExitUnreachable : kExitDone);
+    });
+    EXPECT_EQ(rounds, failing == 1 ? 1 : 3);
+    EXPECT_EQ(status.ok(), failing == 2);
+  }
 }
 
 TEST_F(WaitLoopTest, AWaitThatChangedNothingKeepsTheCodeOfItsFailure) {
@@ -73,19 +86,20 @@ TEST_F(WaitLoopTest, GivingUpDoesNotDenyAnAcceptedChange) {
 TEST_F(WaitLoopTest, NoLaterStepDeniesAnEarlierOne) {
   context_.NoteApplied("node 3 was removed");
   for (const ExitCode code : {kExitUnreachable, kExitNotAuthorised, kExitCannotServe}) {
-    const auto error = ErrorOf([&] { return context_.FailAs(code, "any", "it failed"); });
+    const auto error = ErrorOf([&] { return CommandError(code, "any", "it failed"); });
     EXPECT_EQ(error["exit_code"], kExitUnknown);
     EXPECT_EQ(error["message"], "it failed; node 3 was removed");
   }
   // Its code promises nothing, but its words did.
-  const auto busy = ErrorOf([this] { return context_.Fail(Failure(client::Reason::kOverloaded)); });
+  const auto busy =
+      ErrorOf([this] { return context_.Check(Failure(client::Reason::kOverloaded)); });
   EXPECT_EQ(busy["exit_code"], kExitRefused);
   EXPECT_EQ(busy["message"], "too late; node 2 is slow; node 3 was removed");
 }
 
 TEST_F(WaitLoopTest, AChangeThatWasCancelledIsStillReportedSo) {
   context_.NoteApplied("the move goes on");
-  const auto error = ErrorOf([this] { return context_.FailAs(kExitRefused, "any", "cancelled"); });
+  const auto error = ErrorOf([] { return CommandError(kExitRefused, "any", "cancelled"); });
   EXPECT_EQ(error["exit_code"], kExitRefused);
   EXPECT_EQ(error["message"], "cancelled");
 }

@@ -20,8 +20,7 @@ struct WhatIfFlags {
   std::vector<std::string> losses;
 };
 
-// Returns the exit code.
-int PrintOutlook(Context& context, const kv::v1::WhatIfResponse& outlook) {
+absl::Status PrintOutlook(Context& context, const kv::v1::WhatIfResponse& outlook) {
   Table table({"keyspace", "partitions", "readable", "writable", "no replica", "to copy", "bytes"});
   Json keyspaces = Json::array();
   bool all_serve = true;
@@ -51,7 +50,7 @@ int PrintOutlook(Context& context, const kv::v1::WhatIfResponse& outlook) {
                         {"keyspaces", std::move(keyspaces)}});
   if (lost.empty()) {
     context.Remark("no node with a replica would be lost");
-    return kExitDone;
+    return absl::OkStatus();
   }
   context.Remark(fmt::format("without node {} the meta group {} its majority; {}",
                              fmt::join(lost, ", "), outlook.meta_survives() ? "keeps" : "LOSES",
@@ -60,10 +59,12 @@ int PrintOutlook(Context& context, const kv::v1::WhatIfResponse& outlook) {
     context.Remark(fmt::format("{} could not be rebuilt without another node or an operator",
                                Counted(left_short, "replica")));
   }
-  return !all_serve ? kExitCannotServe : outlook.meta_survives() ? kExitDone : kExitDegraded;
+  return ExitWith(!all_serve                ? kExitCannotServe
+                  : outlook.meta_survives() ? kExitDone
+                                            : kExitDegraded);
 }
 
-int RunWhatIfLose(Context& context, client::Client* client, const WhatIfFlags& flags) {
+absl::Status RunWhatIfLose(Context& context, client::Client* client, const WhatIfFlags& flags) {
   kv::v1::WhatIfRequest request;
   for (const std::string& loss : flags.losses) {
     const std::string value = loss.substr(loss.find('=') + 1);
@@ -72,12 +73,11 @@ int RunWhatIfLose(Context& context, client::Client* client, const WhatIfFlags& f
     } else if (loss.starts_with("zone=") && !value.empty() && IsUtf8(value)) {
       request.add_zones(value);
     } else {
-      return context.FailUsage(
-          fmt::format("'{}' is neither node=ID nor zone=PATH", Printable(loss)));
+      return UsageError(fmt::format("'{}' is neither node=ID nor zone=PATH", Printable(loss)));
     }
   }
   const auto result = CallMetaLeader(client, request, context.admin_options());
-  return result.ok() ? PrintOutlook(context, result.response) : FailAtMetaLeader(context, result);
+  return result.ok() ? PrintOutlook(context, result.response) : CheckMetaCall(context, result);
 }
 
 }  // namespace

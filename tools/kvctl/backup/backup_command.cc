@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "common/status_macros.h"
 #include "fmt/format.h"
 #include "tools/kvctl/backup/backup_run.h"
 #include "tools/kvctl/backup/backup_writer.h"
@@ -60,27 +61,20 @@ absl::StatusOr<BackupWriter::Options> WriterOptionsOf(const BackupFlags& flags) 
   return options;
 }
 
-int FailSaving(BackupRun& run, const BackupWriter& writer, const absl::Status& error) {
+absl::Status FailSaving(BackupRun& run, const BackupWriter& writer, const absl::Status& error) {
   if (writer.kept_job() != 0) {
     run.Notify("unfinished", fmt::format("the same command continues this backup within an hour; "
                                          "`kvctl backup end {}` gives it up",
                                          JobText(writer.kept_job())));
   }
-  return run.Fail(error);
+  return error;
 }
 
-int RunBackupCreate(Context& context, const BackupFlags& flags) {
-  BackupRun run(context);
-  const auto options = WriterOptionsOf(flags);
-  if (!options.ok()) {
-    return run.Fail(options.status());
-  }
-  FileStore* const store = run.OpenStore(flags.store);
-  ClusterLink* const link = store == nullptr ? nullptr : run.Connect(flags.bytes_per_second);
-  if (link == nullptr) {
-    return kExitUsage;
-  }
-  BackupWriter writer(link, store, *options);
+absl::Status RunBackupCreate(Context& context, BackupRun& run, const BackupFlags& flags) {
+  ASSIGN_OR_RETURN(const auto options, WriterOptionsOf(flags));
+  ASSIGN_OR_RETURN(FileStore* const store, run.OpenStore(flags.store));
+  ASSIGN_OR_RETURN(ClusterLink* const link, run.Connect(flags.bytes_per_second));
+  BackupWriter writer(link, store, options);
   const auto saved = writer.Save();
   if (!saved.ok()) {
     return FailSaving(run, writer, saved.status());
@@ -95,7 +89,7 @@ int RunBackupCreate(Context& context, const BackupFlags& flags) {
                   manifest.keyspaces().empty()
                       ? " It has no keyspace; dropped ones and unfinished restores are not saved."
                       : ""));
-  return run.ExitFor(MissingIn(manifest), "the backup");
+  return CheckComplete(MissingIn(manifest), "the backup");
 }
 
 void PrintFollowed(Context& context, const Snapshot& snapshot) {
@@ -131,31 +125,24 @@ void PruneBehind(BackupRun& run, Retention retention, const Manifest& source) {
   }
 }
 
-int RunBackupFollow(Context& context, const BackupFlags& flags) {
+absl::Status RunBackupFollow(Context& context, BackupRun& run, const BackupFlags& flags) {
   const auto interval = ParseDuration(flags.interval);
   const auto full_every = LongDuration(flags.full_every);
   if (!interval || *interval > kFollowIntervalMax || !full_every) {
-    return context.FailUsage(full_every ? "--interval: a time up to 30m, such as 10s"
-                                        : "--full-every: a time such as 12h or 7d");
+    return UsageError(full_every ? "--interval: a time up to 30m, such as 10s"
+                                 : "--full-every: a time such as 12h or 7d");
   }
-  BackupRun run(context);
   const auto retention = RetentionOf(flags.retention);
-  auto options =
-      !retention.ok() && flags.retention.keep_for ? retention.status() : WriterOptionsOf(flags);
-  if (!options.ok()) {
-    return run.Fail(options.status());
-  }
-  options->follow_for = full_every;
+  ASSIGN_OR_RETURN(auto options, !retention.ok() && flags.retention.keep_for
+                                     ? retention.status()
+                                     : WriterOptionsOf(flags));
+  options.follow_for = full_every;
   // One keyspace that is down must not hold up the snapshots of the others for many intervals.
   const ClusterLink::Options usual;
   const Duration timeout = std::clamp<Duration>(*interval, usual.brief_timeout, usual.timeout);
-  FileStore* const store = run.OpenStore(flags.store);
-  ClusterLink* const link =
-      store == nullptr ? nullptr : run.Connect(flags.bytes_per_second, timeout);
-  if (link == nullptr) {
-    return kExitUsage;
-  }
-  BackupWriter writer(link, store, *options);
+  ASSIGN_OR_RETURN(FileStore* const store, run.OpenStore(flags.store));
+  ASSIGN_OR_RETURN(ClusterLink* const link, run.Connect(flags.bytes_per_second, timeout));
+  BackupWriter writer(link, store, options);
   std::string backup;  // of the last snapshot
   uint32_t failures = 0;
   for (MonotonicTime next;; link->SleepUntil(next)) {
@@ -192,13 +179,13 @@ struct RunningJob {
 };
 
 // Lists the jobs, or ends those that the flags choose and lists them.
-int RunBackupJobs(Context& context, client::Client* /*client*/, const BackupFlags& flags) {
+absl::Status RunBackupJobs(Context& context, client::Client* /*client*/, const BackupFlags& flags) {
   ClusterLink link = LinkOf(context);
   kv::v1::GetClusterStateRequest request;
   request.set_with_hidden(true);
   const auto cluster = link.Call(std::move(request));
   if (!cluster.ok()) {
-    return context.Fail(*link.ResultOf(cluster.status()));
+    return context.Check(*link.ResultOf(cluster.status()));
   }
   std::map<uint64_t, RunningJob> jobs;
   for (const kv::v1::Keyspace& keyspace : cluster->keyspaces()) {
@@ -211,8 +198,8 @@ int RunBackupJobs(Context& context, client::Client* /*client*/, const BackupFlag
     }
   }
   if (jobs.empty() && !flags.job.empty()) {
-    return context.FailAs(kExitNotFound, "not-found",
-                          "there is no such job; `kvctl backup jobs` lists them");
+    return CommandError(kExitNotFound, "not-found",
+                        "there is no such job; `kvctl backup jobs` lists them");
   }
   const bool ends = flags.all_jobs || !flags.job.empty();
   Table table({"job", "lapses within", "keyspaces"});
@@ -224,7 +211,7 @@ int RunBackupJobs(Context& context, client::Client* /*client*/, const BackupFlag
       end.set_end(true);
       end.mutable_names()->Assign(job.keyspaces.begin(), job.keyspaces.end());
       if (const auto ended = link.Call(std::move(end)); !ended.ok()) {
-        return context.Fail(*link.ResultOf(ended.status()));
+        return context.Check(*link.ResultOf(ended.status()));
       }
       context.NoteApplied("some jobs were ended");
     }
@@ -236,14 +223,14 @@ int RunBackupJobs(Context& context, client::Client* /*client*/, const BackupFlag
                    {"ended", ends}});
   }
   context.Print(table, {{"jobs", std::move(all)}}, "jobs");
-  return kExitDone;
+  return absl::OkStatus();
 }
 
 void AddSavingCommands(Command& backup, BackupFlags& flags) {
   Command& create = backup.Add("create", "Save one moment of the cluster while it serves",
-                               RunBackupCreate, flags);
+                               WithBackupRun<RunBackupCreate, BackupFlags>, flags);
   Command& follow = backup.Add("follow", "Save the cluster, and then its changes until stopped",
-                               RunBackupFollow, flags);
+                               WithBackupRun<RunBackupFollow, BackupFlags>, flags);
   for (Command* const command : {&create, &follow}) {
     AddStoreFlags(*command, flags.store);
     command->Argument("[NAME]", &flags.writer.names, "keyspaces; default: all, and the users")

@@ -9,6 +9,7 @@
 
 #include "absl/strings/strip.h"
 #include "absl/time/clock.h"
+#include "common/status_macros.h"
 #include "common/text_parsing.h"
 #include "fmt/format.h"
 #include "tools/kvctl/backup/encryption.h"
@@ -80,11 +81,12 @@ void AddRateFlag(Command& command, uint64_t* bytes_per_second) {
       .NoEnvironment();
 }
 
-FileStore* BackupRun::OpenStore(const StoreFlags& flags) {
+absl::StatusOr<FileStore*> BackupRun::OpenStore(const StoreFlags& flags) {
   const std::string url(absl::StripSuffix(flags.url, "/"));
   if (IsBackupName(url.substr(url.rfind('/') + 1))) {
-    context_.FailUsage("URL is the directory above this backup; `restore --at` chooses a backup");
-  } else if (flags.url.starts_with("s3://")) {
+    return UsageError("URL is the directory above this backup; `restore --at` chooses a backup");
+  }
+  if (flags.url.starts_with("s3://")) {
     auto settings = S3SettingsOf(flags.url, flags.s3, [](const char* name) {
       const char* const value = std::getenv(name);
       return std::string(value == nullptr ? "" : value);
@@ -95,13 +97,9 @@ FileStore* BackupRun::OpenStore(const StoreFlags& flags) {
     auto opened = settings.ok() ? OpenS3(*std::move(settings),
                                          [this](const auto& why) { Notify("waiting", why); })
                                 : settings.status();
-    if (!opened.ok()) {
-      context_.FailUsage(opened.status());
-      return nullptr;
-    }
-    store_ = *std::move(opened);
+    ASSIGN_OR_RETURN(store_, AsUsage(std::move(opened)));
   } else if (flags.url.find("://") != std::string::npos || flags.url.starts_with("s3:")) {
-    context_.FailUsage("URL is a directory, or s3://BUCKET/PREFIX; --s3-endpoint names the server");
+    return UsageError("URL is a directory, or s3://BUCKET/PREFIX; --s3-endpoint names the server");
   } else {
     store_ = OpenDirectory(flags.url);
     is_directory_ = true;
@@ -109,11 +107,9 @@ FileStore* BackupRun::OpenStore(const StoreFlags& flags) {
   return store_.get();
 }
 
-ClusterLink* BackupRun::Connect(uint64_t bytes_per_second, Duration default_timeout) {
-  client::Client* const client = context_.Connect();
-  if (client == nullptr) {
-    return nullptr;
-  }
+absl::StatusOr<ClusterLink*> BackupRun::Connect(uint64_t bytes_per_second,
+                                                Duration default_timeout) {
+  ASSIGN_OR_RETURN(client::Client* const client, context_.Connect());
   ClusterLink::Options options{.first_timeout = context_.options().timeout,
                                .timeout = default_timeout,
                                .bytes_per_second = bytes_per_second,
@@ -153,17 +149,15 @@ absl::Status BackupRun::Prune(const Retention& retention, bool dry_run,
   return first_error;
 }
 
-int BackupRun::ExitFor(const Missing& missing, std::string_view subject) {
+absl::Status CheckComplete(const Missing& missing, std::string_view subject) {
   if (missing.empty()) {
-    return kExitDone;
+    return absl::OkStatus();
   }
   std::fflush(stdout);
-  return context_.FailWith({.command = context_.command(),
-                            .code = kExitIncomplete,
-                            .reason = "incomplete",
-                            .outcome = "done",
-                            .message = fmt::format("{} lacks {}", subject, MissingText(missing))},
-                           /*is_of_call=*/false);
+  return CommandError({.code = kExitIncomplete,
+                       .reason = "incomplete",
+                       .outcome = "done",
+                       .message = fmt::format("{} lacks {}", subject, MissingText(missing))});
 }
 
 void BackupRun::Notify(std::string_view state, std::string_view text) {
@@ -182,35 +176,34 @@ double BackupRun::seconds() const {
   return std::chrono::duration<double>(clock_.Now() - began_).count();
 }
 
-int BackupRun::Fail(const absl::Status& error) {
-  progress_.Clear();
+absl::Status BackupRun::Classify(const absl::Status& error) {
+  if (error.ok() || IsCommandError(error)) {
+    return error;
+  }
   if (const client::Result* result = link_ == nullptr ? nullptr : link_->ResultOf(error)) {
-    return context_.Fail(*result);
+    return context_.Check(*result);
   }
   const std::string message(error.message());
   // All errors of a directory have one exit code.
   switch (is_directory_ && absl::IsPermissionDenied(error) ? absl::StatusCode::kUnavailable
                                                            : error.code()) {
     case absl::StatusCode::kInvalidArgument:
-      return context_.FailUsage(message);
+      return UsageError(message);
     case absl::StatusCode::kNotFound:
-      return context_.FailAs(kExitNotFound, "not-found", message);
+      return CommandError(kExitNotFound, "not-found", message);
     case absl::StatusCode::kUnauthenticated:
     case absl::StatusCode::kPermissionDenied:
-      return context_.FailAs(kExitNotAuthorised, ReasonName(client::Reason::kNotAuthorised),
-                             message);
+      return CommandError(kExitNotAuthorised, ReasonName(client::Reason::kNotAuthorised), message);
     case absl::StatusCode::kAborted:
     case absl::StatusCode::kUnavailable:
-      return context_.FailWith({.command = context_.command(),
-                                .code = kExitCannotServe,
-                                .reason = ReasonName(client::Reason::kCannotServe),
-                                .message = message,
-                                .is_of_cluster = absl::IsAborted(error)},
-                               /*is_of_call=*/false);
+      return CommandError({.code = kExitCannotServe,
+                           .reason = std::string(ReasonName(client::Reason::kCannotServe)),
+                           .message = message,
+                           .is_of_cluster = absl::IsAborted(error)});
     case absl::StatusCode::kDataLoss:
-      return context_.FailAs(kExitRefused, ReasonName(client::Reason::kCorrupt), message);
+      return CommandError(kExitRefused, ReasonName(client::Reason::kCorrupt), message);
     default:
-      return context_.FailAs(kExitRefused, ReasonName(client::Reason::kRefused), message);
+      return CommandError(kExitRefused, ReasonName(client::Reason::kRefused), message);
   }
 }
 

@@ -42,16 +42,16 @@ Option& AddRetentionFlags(Command& command, RetentionFlags& flags);
 void AddCatalogCommands(Command& backup);
 
 // Connects one run of a backup, restore or clone command to the terminal. It shows notices and
-// progress, and turns errors into exit codes.
+// progress, and gives errors their exit codes.
 class BackupRun {
  public:
   explicit BackupRun(Context& context) : context_(context) {}
   ~BackupRun() { progress_.Clear(); }
 
-  // These report a usage error and return null if the flags are unusable. The run owns the result.
-  [[nodiscard]] FileStore* OpenStore(const StoreFlags& flags);
-  [[nodiscard]] ClusterLink* Connect(uint64_t bytes_per_second,
-                                     Duration default_timeout = ClusterLink::Options().timeout);
+  // Unusable flags are a usage error. The run owns the result.
+  absl::StatusOr<FileStore*> OpenStore(const StoreFlags& flags);
+  absl::StatusOr<ClusterLink*> Connect(uint64_t bytes_per_second,
+                                       Duration default_timeout = ClusterLink::Options().timeout);
 
   // Deletes the backups that the store need not keep, and passes each to `on_backup`.
   absl::Status Prune(const Retention& retention, bool dry_run,
@@ -60,10 +60,8 @@ class BackupRun {
   void Notify(std::string_view state, std::string_view text);
   void ShowProgress(uint64_t records, uint64_t bytes, uint64_t total);
   void EndProgress() { progress_.Clear(); }
-  // Reports the error, and returns its exit code.
-  int Fail(const absl::Status& error);
-  // Returns kExitDone if nothing is missing. Otherwise it reports what `subject` lacks.
-  int ExitFor(const Missing& missing, std::string_view subject);
+  // Turns an error of the store or the link into the command's. Other statuses pass unchanged.
+  absl::Status Classify(const absl::Status& error);
   [[nodiscard]] double seconds() const;
 
  private:
@@ -77,6 +75,15 @@ class BackupRun {
   std::unique_ptr<ClusterLink> link_;
 };
 
+// The handler of a command that takes a run after its context.
+template <auto kCommand, class Flags>
+absl::Status WithBackupRun(Context& context, const Flags& flags) {
+  BackupRun run(context);
+  return run.Classify(kCommand(context, run, flags));
+}
+
+// Fails if something is missing, and says what `subject` lacks.
+absl::Status CheckComplete(const Missing& missing, std::string_view subject);
 // Names what is missing, and why.
 [[nodiscard]] std::string MissingText(const Missing& missing);
 // Prints what the snapshots have of each keyspace. `json` gets the common fields after its own.

@@ -27,20 +27,16 @@ struct CatalogFlags {
 };
 
 // Runs a command on a store that has backups.
-template <int (*kCommand)(Context&, const CatalogFlags&, BackupRun&, FileStore&,
-                          std::set<std::string>&)>
-int WithBackups(Context& context, const CatalogFlags& flags) {
+template <auto kCommand>
+absl::Status WithBackups(Context& context, const CatalogFlags& flags) {
   BackupRun run(context);
-  FileStore* const store = run.OpenStore(flags.store);
-  if (store == nullptr) {
-    return kExitUsage;
-  }
+  ASSIGN_OR_RETURN(FileStore* const store, run.OpenStore(flags.store));
   auto backups = store->ListFolders();
   if (backups.ok() && backups->empty()) {
     backups = absl::NotFoundError(fmt::format("{} has no backup", store->Locate("")));
   }
-  return backups.ok() ? kCommand(context, flags, run, *store, *backups)
-                      : run.Fail(backups.status());
+  return run.Classify(backups.ok() ? kCommand(context, flags, run, *store, *backups)
+                                   : backups.status());
 }
 
 std::string LacksText(const Missing& missing) {
@@ -96,8 +92,8 @@ void AddListedBackup(Context& context, const Backup& backup, const absl::StatusO
   context.format() == Format::kJsonl ? context.WriteLine(row) : all->push_back(std::move(row));
 }
 
-int ListCommand(Context& context, const CatalogFlags& flags, BackupRun& run, FileStore& store,
-                std::set<std::string>& backups) {
+absl::Status ListCommand(Context& context, const CatalogFlags& flags, BackupRun& /*run*/,
+                         FileStore& store, std::set<std::string>& backups) {
   while (backups.size() > flags.last.value_or(UINT32_MAX)) {
     backups.erase(backups.begin());
   }
@@ -115,14 +111,14 @@ int ListCommand(Context& context, const CatalogFlags& flags, BackupRun& run, Fil
       continue;
     }
     if (absl::IsUnavailable(last.status())) {
-      return run.Fail(last.status());
+      return last.status();
     }
     damage.Update(last.status());
     AddListedBackup(context, *backup, last, &table, &all);
   }
   context.Print(table, {{"backups", std::move(all)}}, "backups");
   std::fflush(stdout);
-  return damage.ok() ? kExitDone : run.Fail(damage);
+  return damage;
 }
 
 // Keeps the backup with the newest snapshot, and the unfinished ones that began after it.
@@ -154,12 +150,9 @@ void AddVerdict(const Backup& backup, const Verdict& verdict, Table* table, Json
                   {"checksums_only", verdict.checksums_only}});
 }
 
-int VerifyCommand(Context& context, const CatalogFlags& flags, BackupRun& run, FileStore& store,
-                  std::set<std::string>& backups) {
-  if (const absl::Status status = flags.newest ? KeepNewest(store, &backups) : absl::OkStatus();
-      !status.ok()) {
-    return run.Fail(status);
-  }
+absl::Status VerifyCommand(Context& context, const CatalogFlags& flags, BackupRun& run,
+                           FileStore& store, std::set<std::string>& backups) {
+  RETURN_IF_ERROR(flags.newest ? KeepNewest(store, &backups) : absl::OkStatus());
   Table table({"backup", "snapshots", "result"});
   Json all = Json::array();
   Verdict total;
@@ -185,7 +178,7 @@ int VerifyCommand(Context& context, const CatalogFlags& flags, BackupRun& run, F
     total.checksums_only |= verdict.checksums_only;
   }
   if (all.empty()) {
-    return run.Fail(absl::NotFoundError(store.Locate("") + " has no finished backup"));
+    return absl::NotFoundError(store.Locate("") + " has no finished backup");
   }
   run.EndProgress();
   context.Print(table, {{"backups", std::move(all)}}, "backups");
@@ -199,19 +192,16 @@ int VerifyCommand(Context& context, const CatalogFlags& flags, BackupRun& run, F
   }
   const absl::Status error =
       total.faults.empty() ? total.unchecked : absl::DataLossError(total.faults.back());
-  return error.ok() ? run.ExitFor(total.missing, "a backup") : run.Fail(error);
+  return error.ok() ? CheckComplete(total.missing, "a backup") : error;
 }
 
-int PruneCommand(Context& context, const CatalogFlags& flags, BackupRun& run, FileStore& /*store*/,
-                 std::set<std::string>& /*backups*/) {
-  auto retention = RetentionOf(flags.retention);
-  if (!retention.ok()) {
-    return run.Fail(retention.status());
-  }
-  retention->cluster = flags.cluster;
+absl::Status PruneCommand(Context& context, const CatalogFlags& flags, BackupRun& run,
+                          FileStore& /*store*/, std::set<std::string>& /*backups*/) {
+  ASSIGN_OR_RETURN(auto retention, RetentionOf(flags.retention));
+  retention.cluster = flags.cluster;
   Table table({"backup", "size", "deleted"});
   Json all = Json::array();
-  const absl::Status status = run.Prune(*retention, flags.dry_run, [&](const Backup& backup) {
+  absl::Status status = run.Prune(retention, flags.dry_run, [&](const Backup& backup) {
     table.Add({backup.name, BytesText(backup.bytes), flags.dry_run ? "no (dry run)" : "yes"});
     all.push_back({{"backup", backup.name}, {"bytes", backup.bytes}, {"deleted", !flags.dry_run}});
   });
@@ -219,7 +209,7 @@ int PruneCommand(Context& context, const CatalogFlags& flags, BackupRun& run, Fi
     context.Print(table, {{"backups", std::move(all)}}, "backups");
     std::fflush(stdout);
   }
-  return status.ok() ? kExitDone : run.Fail(status);
+  return status;
 }
 
 }  // namespace

@@ -10,6 +10,7 @@
 #include "absl/strings/strip.h"
 #include "absl/time/clock.h"
 #include "common/random.h"
+#include "common/status_macros.h"
 #include "common/tls/user_names.h"
 #include "fmt/format.h"
 #include "fmt/ranges.h"
@@ -69,32 +70,25 @@ std::vector<std::string> AddedBy(const kv::v1::AccessChange& change) {
       token.hash().empty() ? "no token" : "token " + ToHex(token.hash().substr(0, kTokenIdBytes))};
 }
 
-int RestoreUsers(Context& context, BackupRun& run, ClusterLink* link, const Choice& choice,
-                 const RestoreOptions& options) {
+absl::Status RestoreUsers(Context& context, ClusterLink* link, const Choice& choice,
+                          const RestoreOptions& options) {
   const Manifest& manifest = choice.snapshots.front().manifest;
-  const auto access = SavedAccess(manifest, options.identity);
-  if (!access.ok()) {
-    return run.Fail(access.status());
-  }
-  const kv::v1::Access& saved = *access;
+  ASSIGN_OR_RETURN(const kv::v1::Access saved, SavedAccess(manifest, options.identity));
   // After a disaster, the new cluster may have been backed up before it got its users.
   if (saved.users().empty() && saved.rules().empty() && choice.has_other_clusters) {
-    return context.FailUsage(
+    return UsageError(
         "that backup has no users, and the URL also has backups of another cluster: choose with "
         "--cluster; `kvctl backup list` shows the ids");
   }
   // Rules alone need no credentials while authentication is off.
-  const auto shown = link->Call(kv::v1::GetAccessRequest());
-  const auto now = !shown.ok()             ? shown.status()
-                   : saved.users().empty() ? absl::StatusOr<kv::v1::Access>(shown->access())
-                                           : link->Call(kv::v1::ExportAccessRequest());
-  if (!now.ok()) {
-    return run.Fail(now.status());
-  }
+  ASSIGN_OR_RETURN(const auto shown, link->Call(kv::v1::GetAccessRequest()));
+  ASSIGN_OR_RETURN(const auto now, saved.users().empty()
+                                       ? absl::StatusOr<kv::v1::Access>(shown.access())
+                                       : link->Call(kv::v1::ExportAccessRequest()));
   Table table({options.dry_run ? "would add" : "added", "of", "what"});
   Json added = Json::array();
   absl::Status status;
-  for (const kv::v1::AccessChange& change : MissingAccess(saved, *now)) {
+  for (const kv::v1::AccessChange& change : MissingAccess(saved, now)) {
     kv::v1::ChangeAccessRequest request;
     *request.mutable_change() = change;
     if (!options.dry_run && !(status = link->Call(std::move(request)).status()).ok()) {
@@ -111,26 +105,23 @@ int RestoreUsers(Context& context, BackupRun& run, ClusterLink* link, const Choi
   if (saved.users().empty()) {
     context.Remark("The backup has no users.");
   }
-  if (saved.names_required() && !now->names_required()) {
+  if (saved.names_required() && !now.names_required()) {
     context.Remark("Authentication was on in the backup, and is off here: `kvctl auth enable`.");
   }
   std::fflush(stdout);
-  return status.ok() ? run.ExitFor(MissingIn(manifest), "the backup") : run.Fail(status);
+  return status.ok() ? CheckComplete(MissingIn(manifest), "the backup") : status;
 }
 
-int RestoreKeyspaces(Context& context, BackupRun& run, ClusterLink* link, FileStore* store,
-                     const RestoreOptions& options) {
-  const auto restored = Restore(link, store, options);
-  if (!restored.ok()) {
-    return run.Fail(restored.status());
-  }
+absl::Status RestoreKeyspaces(Context& context, BackupRun& run, ClusterLink* link, FileStore* store,
+                              const RestoreOptions& options) {
+  ASSIGN_OR_RETURN(const auto restored, Restore(link, store, options));
   run.EndProgress();
   PrintSnapshots(
-      context, restored->snapshots,
-      {{"restored", !options.dry_run}, {"seconds", run.seconds()}, {"missing", restored->missing}});
+      context, restored.snapshots,
+      {{"restored", !options.dry_run}, {"seconds", run.seconds()}, {"missing", restored.missing}});
   std::set<std::string> backups;
   std::string_view more;
-  for (const Snapshot& snapshot : restored->snapshots) {
+  for (const Snapshot& snapshot : restored.snapshots) {
     backups.insert(store->Locate(snapshot.backup));
     const auto access = options.keyspace.empty() ? SavedAccess(snapshot.manifest, options.identity)
                                                  : kv::v1::Access();
@@ -141,61 +132,42 @@ int RestoreKeyspaces(Context& context, BackupRun& run, ClusterLink* link, FileSt
   context.Remark(fmt::format("{} from {}.{}",
                              options.dry_run ? "This dry run would restore" : "Restored",
                              fmt::join(backups, " and "), more));
-  return run.ExitFor(restored->missing, "the restore");
+  return CheckComplete(restored.missing, "the restore");
 }
 
-int RunRestore(Context& context, const RestoreFlags& flags) {
+absl::Status RunRestore(Context& context, BackupRun& run, const RestoreFlags& flags) {
   RestoreOptions options = flags.options;
-  if (const absl::Status status = SetMoment(flags.at, absl::Now(), &options); !status.ok()) {
-    return context.FailUsage(status);
-  }
-  BackupRun run(context);
-  FileStore* const store = run.OpenStore(flags.store);
-  ClusterLink* const link = store == nullptr ? nullptr : run.Connect(flags.bytes_per_second);
-  if (link == nullptr) {
-    return kExitUsage;
-  }
+  RETURN_IF_ERROR(SetMoment(flags.at, absl::Now(), &options));
+  ASSIGN_OR_RETURN(FileStore* const store, run.OpenStore(flags.store));
+  ASSIGN_OR_RETURN(ClusterLink* const link, run.Connect(flags.bytes_per_second));
   // "10m ago" counts by the cluster's clock.
   kv::v1::GetClusterStateRequest request;
   request.set_named_only(true);
-  const auto cluster = link->Call(std::move(request));
-  if (const absl::Status status =
-          cluster.ok() ? SetMoment(flags.at, link->WallNow(), &options) : cluster.status();
-      !status.ok()) {
-    return run.Fail(status);
-  }
+  ASSIGN_OR_RETURN(const auto cluster, link->Call(std::move(request)));
+  RETURN_IF_ERROR(SetMoment(flags.at, link->WallNow(), &options));
   if (!flags.users) {
     return RestoreKeyspaces(context, run, link, store, options);
   }
   Wanted wanted = WantedBy(options);
   wanted.users = true;
-  const auto choice =
-      ChooseSnapshots(*store, wanted, cluster->cluster_id(), [link] { return link->WallNow(); });
-  if (!choice.ok()) {
-    return run.Fail(choice.status());
-  }
-  AnnounceChoice(*link, *choice, cluster->cluster_id());
-  return RestoreUsers(context, run, link, *choice, options);
+  const auto now = [link] { return link->WallNow(); };
+  ASSIGN_OR_RETURN(const Choice choice, ChooseSnapshots(*store, wanted, cluster.cluster_id(), now));
+  AnnounceChoice(*link, choice, cluster.cluster_id());
+  return RestoreUsers(context, link, choice, options);
 }
 
-int RunClone(Context& context, const CloneFlags& flags) {
-  BackupRun run(context);
-  ClusterLink* const link = run.Connect(flags.bytes_per_second);
-  if (link == nullptr) {
-    return kExitUsage;
-  }
-  const auto copy = Clone(link, flags.from, flags.to, flags.shape, KernelSeed() | 1);
-  if (!copy.ok()) {
-    return run.Fail(copy.status());
-  }
+absl::Status RunClone(Context& context, BackupRun& run, const CloneFlags& flags) {
+  ASSIGN_OR_RETURN(ClusterLink* const link, run.Connect(flags.bytes_per_second));
+  ASSIGN_OR_RETURN(const auto copy,
+                   Clone(link, flags.from, flags.to, flags.shape, KernelSeed() | 1));
   run.EndProgress();
   Table table({"keyspace", "cloned from"});
   table.Add({flags.to, flags.from});
   context.Print(table, {{"name", flags.to},
                         {"from", flags.from},
-                        {"snapshot", HasSnapshots(*copy)},
+                        {"snapshot", HasSnapshots(copy)},
                         {"seconds", run.seconds()}});
-  return kExitDone;
+  return absl::OkStatus();
 }
 
 void AddShapeFlags(Command& command, NewShape& shape) {
@@ -214,7 +186,8 @@ void AddShapeFlags(Command& command, NewShape& shape) {
 void AddRestoreCommand(Command& root) {
   auto& flags = root.NewFlags<RestoreFlags>();
   RestoreOptions& options = flags.options;
-  Command& restore = root.Add("restore", "Create keyspaces from a backup", RunRestore, flags);
+  Command& restore = root.Add("restore", "Create keyspaces from a backup",
+                              WithBackupRun<RunRestore, RestoreFlags>, flags);
   AddStoreFlags(restore, flags.store);
   restore.Argument("[KEYSPACE]", &options.keyspace, "default: all").NotEmpty();
   restore.Flag("--as NAME", &options.as, "give it another name").NoEnvironment().NotEmpty();
@@ -247,8 +220,8 @@ void AddRestoreCommand(Command& root) {
 
 void AddKeyspaceCloneCommand(Command& keyspace) {
   auto& flags = keyspace.NewFlags<CloneFlags>();
-  Command& clone =
-      keyspace.Add("clone", "Copy one moment of a keyspace to a new one", RunClone, flags);
+  Command& clone = keyspace.Add("clone", "Copy one moment of a keyspace to a new one",
+                                WithBackupRun<RunClone, CloneFlags>, flags);
   clone.Argument("FROM", &flags.from, "a keyspace, or the NAME~ID of a dropped one")
       .CompleteAs("KEYSPACE");
   clone.Argument("TO", &flags.to, "the new keyspace");

@@ -281,7 +281,7 @@ class Parser {
   }
 
   // Runs the command that Parse chose.
-  int Run(Context& context) const { return chosen_->run(context); }
+  absl::Status Run(Context& context) const { return chosen_->run(context); }
 
   [[nodiscard]] const CommandInfo& info() const { return info_; }
   [[nodiscard]] const GlobalFlags& flags() const { return flags_; }
@@ -433,7 +433,7 @@ int RunCommandLine(int argc, char** argv) {
   auto options = ResolveSettings(typed.flags, FromEnvironment, !offline);
   const bool json = WantsJson(typed, options);
   const auto refuse = [&](const std::string& message) {
-    PrintError(json, {.code = kExitUsage, .reason = "usage", .message = message});
+    PrintError(json, /*command=*/"", {.code = kExitUsage, .reason = "usage", .message = message});
     return kExitUsage;
   };
   // --help-all lists the variables of the other commands too.
@@ -462,7 +462,7 @@ int RunCommandLine(int argc, char** argv) {
   options->keyspace_argument = KeyspaceArgument(ReadWords(parser.info(), words));
   Context context(*std::move(options));
   context.WarnOfUnusedKeyspace();
-  return parser.Run(context);
+  return context.Report(parser.Run(context));
 }
 
 }  // namespace quorate::kvctl

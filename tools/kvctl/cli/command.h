@@ -13,6 +13,7 @@
 #include <variant>
 #include <vector>
 
+#include "common/status_macros.h"
 #include "tools/kvctl/cli/command_info.h"
 #include "tools/kvctl/cli/context.h"
 
@@ -86,17 +87,17 @@ struct Command {
     return commands.emplace_back(Command{.name = std::move(word), .help = std::move(summary)});
   }
 
-  // Adds a command whose exit code is handler(context, flags...). A handler that takes a
+  // Adds a command whose status is handler(context, flags...). A handler that takes a
   // client::Client* after the context gets a connected client.
   template <class Handler, class... Flags>
   Command& Add(std::string word, std::string summary, Handler handler, Flags&... flags) {
     Command& command = Add(std::move(word), std::move(summary));
-    command.run = [handler, &flags...](Context& context) -> int {
+    command.run = [handler, &flags...](Context& context) -> absl::Status {
       if constexpr (std::is_invocable_v<Handler, Context&, Flags&...>) {
         return handler(context, flags...);
       } else {
-        client::Client* client = context.Connect();
-        return client == nullptr ? int{kExitUsage} : handler(context, client, flags...);
+        ASSIGN_OR_RETURN(client::Client* const client, context.Connect());
+        return handler(context, client, flags...);
       }
     };
     return command;
@@ -118,7 +119,7 @@ struct Command {
   std::vector<Example> examples{};
   bool offline = false;  // it takes no settings from a context
   bool hidden = false;   // it works, but help, completion and the man page do not list it
-  std::function<int(Context&)> run{};
+  std::function<absl::Status(Context&)> run{};
   std::list<Option> options{};
   std::list<Command> commands{};
   std::vector<std::shared_ptr<void>> storage{};

@@ -10,6 +10,7 @@
 
 #include "client/src/client_core.h"
 #include "client/src/wait.h"
+#include "common/status_macros.h"
 #include "common/text_parsing.h"
 #include "fmt/format.h"
 #include "proto/error_detail.h"
@@ -63,9 +64,24 @@ std::string ForStandardError(const std::string& text) {
   return WithoutControls(isatty(STDERR_FILENO) != 0 ? Wrapped(text) : text + "\n");
 }
 
-void AddReceipt(bool wanted, const client::Receipt& receipt, ErrorReport* report) {
+void AddReceipt(bool wanted, const client::Receipt& receipt, int attempts, ErrorReport* report) {
   if (wanted && receipt.served_by != client::ServedBy::kUnspecified) {
-    report->receipt = receipt;
+    report->fields["receipt"] = ReceiptJson(receipt);
+    report->fields["attempts"] = attempts;
+    report->notes += ReceiptText(receipt, attempts) + "\n";
+  }
+}
+
+// Adds the key's state when a condition failed, as far as the node reported it.
+void AddCurrentState(const client::WriteResult& result, Encoding encoding, ErrorReport* report) {
+  if (const auto& version = result.current_version) {
+    report->fields["current_version"] = version->ToHex();
+    report->notes += fmt::format("the key has version {}\n", version->ToHex());
+  }
+  if (const auto& value = result.current_value) {
+    SetBytes(report->fields, "current_value", *value, encoding == Encoding::kBase64);
+    report->notes += fmt::format("its value{}{}\n", value->empty() ? " is empty" : ": ",
+                                 Printable(Encode(*value, encoding)));
   }
 }
 
@@ -93,7 +109,7 @@ client::AdminOptions Context::admin_options(bool dry_run) const {
   return {.timeout = options_.timeout, .dry_run = dry_run};
 }
 
-client::Client* Context::Connect(Use use) {
+absl::StatusOr<client::Client*> Context::Connect(Use use) {
   if (client_ == nullptr) {
     const auto say = [this](std::string_view text) { Notify("waiting", text); };
     auto client = client::Client::Connect(
@@ -103,11 +119,7 @@ client::Client* Context::Connect(Use use) {
          .default_timeout = options_.timeout,
          .on_retry = json() || use == Use::kOwnWaits ? nullptr : RetryNotice(say)},
         options_.credentials);
-    if (!client.ok()) {
-      FailUsage(client.status());
-      return nullptr;
-    }
-    client_ = *std::move(client);
+    ASSIGN_OR_RETURN(client_, AsUsage(std::move(client)));
   }
   return client_.get();
 }
@@ -192,7 +204,7 @@ void Context::WarnOfUnusedKeyspace() const {
   }
 }
 
-ErrorReport Context::ReportOf(const client::Result& result) {
+ErrorReport Context::DescribeFailure(const client::Result& result) {
   std::string message(result.status.message());
   if (result.reason == client::Reason::kKeyspaceNotFound && client_ != nullptr && !json()) {
     message += OtherKeyspaces(options_.keyspace_argument, client_.get());
@@ -202,17 +214,20 @@ ErrorReport Context::ReportOf(const client::Result& result) {
       detail && detail->field() == "node_id" && !json()) {
     message.erase(0, message.find(' ') + 1);
   }
-  return {.command = command(),
-          .code = ExitCodeOf(result),
-          .reason = ReasonName(result.reason),
-          .outcome = OutcomeName(result.outcome),
+  return {.code = ExitCodeOf(result),
+          .reason = std::string(ReasonName(result.reason)),
+          .outcome = std::string(OutcomeName(result.outcome)),
           .message = std::move(message),
-          .attempts = result.attempts};
+          .is_of_call = true};
 }
 
 void Context::NoteApplied(std::string what) { applied_ = std::move(what); }
 
-int Context::FailWith(ErrorReport report, bool is_of_call) const {
+int Context::Report(const absl::Status& status) {
+  ErrorReport report = ReportOf(status);
+  if (report.reason.empty()) {
+    return report.code;
+  }
   if (!applied_.empty()) {
     if (report.code == kExitUnreachable || report.code == kExitNotAuthorised ||
         report.code == kExitCannotServe) {
@@ -220,42 +235,44 @@ int Context::FailWith(ErrorReport report, bool is_of_call) const {
       report.outcome = OutcomeName(client::Outcome::kUnknown);
     }
     // That the change was cancelled, or its keyspace dropped, is the whole story.
-    if (report.code == kExitUnknown || (is_of_call && report.code != kExitNotFound)) {
+    if (report.code == kExitUnknown || (report.is_of_call && report.code != kExitNotFound)) {
       report.message = fmt::format("{}; {}", WithoutDenial(report.message), applied_);
     }
   }
-  PrintError(json(), report);
+  PrintError(json(), command(), report);
   return report.code;
 }
 
-int Context::Fail(const client::Result& result) { return FailWith(ReportOf(result)); }
-
-int Context::Fail(const client::GetResult& result, bool receipt) {
-  ErrorReport report = ReportOf(result);
-  AddReceipt(receipt, result.receipt, &report);
-  return FailWith(std::move(report));
+absl::Status Context::Check(const client::Result& result) {
+  return result.ok() ? absl::OkStatus() : CommandError(DescribeFailure(result));
 }
 
-int Context::Fail(const client::WriteResult& result, bool receipt) {
-  ErrorReport report = ReportOf(result);
+absl::Status Context::Check(const client::GetResult& result, bool receipt) {
+  if (result.ok()) {
+    return absl::OkStatus();
+  }
+  ErrorReport report = DescribeFailure(result);
+  AddReceipt(receipt, result.receipt, result.attempts, &report);
+  return CommandError(report);
+}
+
+absl::Status Context::Check(const client::WriteResult& result, bool receipt) {
+  if (result.ok()) {
+    return absl::OkStatus();
+  }
+  ErrorReport report = DescribeFailure(result);
   if (result.outcome == client::Outcome::kUnknown && result.request_id) {
-    report.request_id = result.request_id->ToString();
+    const std::string id = result.request_id->ToString();
+    report.fields["request_id"] = id;
+    if (result.reason != client::Reason::kRequestIdExpired) {
+      report.notes = fmt::format("repeat it safely with: --request-id {}\n", id);
+    }
   }
   if (result.reason == client::Reason::kConditionFalse) {
-    report.current_version = result.current_version;
-    report.current_value = result.current_value;
-    report.encoding = options_.encoding;
+    AddCurrentState(result, options_.encoding, &report);
   }
-  AddReceipt(receipt, result.receipt, &report);
-  return FailWith(std::move(report));
-}
-
-int Context::FailUsage(std::string_view message) { return FailAs(kExitUsage, "usage", message); }
-
-int Context::FailAs(ExitCode code, std::string_view reason, std::string_view message) {
-  return FailWith(
-      {.command = command(), .code = code, .reason = reason, .message = std::string(message)},
-      /*is_of_call=*/false);
+  AddReceipt(receipt, result.receipt, result.attempts, &report);
+  return CommandError(report);
 }
 
 std::string WithoutDenial(std::string message) {
@@ -303,53 +320,27 @@ void PrintBreach(bool as_json, const client::Breach& breach) {
       BreachText(breach));
 }
 
-void PrintError(bool as_json, const ErrorReport& report) {
+void PrintError(bool as_json, std::string_view command, const ErrorReport& report) {
   if (as_json) {
-    Json error = {{"command", report.command},
-                  {"exit_code", static_cast<int>(report.code)},
+    Json error = {{"command", command},
+                  {"exit_code", report.code},
                   {"reason", report.reason},
                   {"outcome", report.outcome},
                   {"message", report.message}};
-    if (!report.request_id.empty()) {
-      error["request_id"] = report.request_id;
-    }
-    if (report.current_version) {
-      error["current_version"] = report.current_version->ToHex();
-    }
-    if (report.current_value) {
-      SetBytes(error, "current_value", *report.current_value, report.encoding == Encoding::kBase64);
-    }
-    if (report.receipt) {
-      error["receipt"] = ReceiptJson(*report.receipt);
-      error["attempts"] = report.attempts;
-    }
+    error.update(report.fields);
     fmt::print(stderr, "{}\n", WithoutControls(Dump({{"error", error}}, -1)));
     return;
   }
   fmt::print(stderr, "{}",
-             ForStandardError(fmt::format("kvctl{}{}: {}", report.command.empty() ? "" : " ",
-                                          report.command, report.message)));
-  if (report.current_version) {
-    fmt::print(stderr, "the key has version {}\n", report.current_version->ToHex());
-  }
-  if (report.current_value) {
-    const std::string& value = *report.current_value;
-    fmt::print(stderr, "its value{}{}\n", value.empty() ? " is empty" : ": ",
-               Printable(Encode(value, report.encoding)));
-  }
+             ForStandardError(fmt::format("kvctl{}{}: {}", command.empty() ? "" : " ", command,
+                                          report.message)));
   if (report.code == kExitUnknown) {
     fmt::print(stderr, "outcome unknown: it may have been applied, or may be applied later\n");
   }
   if (report.code == kExitCannotServe && report.is_of_cluster) {
     fmt::print(stderr, "kvctl status shows what is missing\n");
   }
-  if (!report.request_id.empty() &&
-      report.reason != ReasonName(client::Reason::kRequestIdExpired)) {
-    fmt::print(stderr, "repeat it safely with: --request-id {}\n", report.request_id);
-  }
-  if (report.receipt) {
-    fmt::print(stderr, "{}\n", ReceiptText(*report.receipt, report.attempts));
-  }
+  fmt::print(stderr, "{}", report.notes);
 }
 
 }  // namespace quorate::kvctl

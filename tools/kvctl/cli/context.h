@@ -8,15 +8,13 @@
 #include <string_view>
 
 #include "quorate/client.h"
-#include "tools/kvctl/cli/exit_code.h"
+#include "tools/kvctl/cli/command_error.h"
 #include "tools/kvctl/cli/settings.h"
 #include "tools/kvctl/output/encoding.h"
 #include "tools/kvctl/output/json.h"
 #include "tools/kvctl/output/table.h"
 
 namespace quorate::kvctl {
-
-struct ErrorReport;
 
 // How a command uses its client.
 enum class Use : uint8_t {
@@ -43,9 +41,10 @@ class Context {
   [[nodiscard]] bool base64() const { return options_.encoding == Encoding::kBase64; }
   [[nodiscard]] const std::string& command() const { return options_.command; }
 
-  // Creates the client on first use. If the endpoints or TLS files are unusable, reports a usage
-  // error and returns null.
-  [[nodiscard]] client::Client* Connect(Use use = Use::kRequests);
+  // Creates the client on first use. Unusable endpoints or TLS files are a usage error.
+  absl::StatusOr<client::Client*> Connect(Use use = Use::kRequests);
+  // Returns null until Connect has succeeded.
+  [[nodiscard]] client::Client* client() const { return client_.get(); }
 
   // Prints a result in the chosen format. jsonl prints a line for each element of json[list], or
   // the whole object if `list` is empty.
@@ -73,20 +72,17 @@ class Context {
   // The last call counts.
   void NoteApplied(std::string what);
 
-  // Reports a failed call and returns its exit code. `receipt` also prints the receipt if there is
-  // one, as for a missing key.
-  int Fail(const client::Result& result);
-  int Fail(const client::GetResult& result, bool receipt);
-  int Fail(const client::WriteResult& result, bool receipt = false);
-  int FailUsage(std::string_view message);
-  int FailUsage(const absl::Status& status) { return FailUsage(std::string(status.message())); }
-  // Reports a failure that did not come from a call to the cluster.
-  int FailAs(ExitCode code, std::string_view reason, std::string_view message);
-  // Prints the error, and returns its exit code.
-  [[nodiscard]] int FailWith(ErrorReport report, bool is_of_call = true) const;
+  // Returns OK, or the command's error for a call that failed. `receipt` adds the receipt if there
+  // is one, as for a missing key.
+  absl::Status Check(const client::Result& result);
+  absl::Status Check(const client::GetResult& result, bool receipt);
+  absl::Status Check(const client::WriteResult& result, bool receipt = false);
+  // Prints the error, if any, and returns the exit code. RunCommandLine does that with a command's
+  // status. A command calls it only for an error after which it goes on.
+  int Report(const absl::Status& status);
 
  private:
-  [[nodiscard]] ErrorReport ReportOf(const client::Result& result);
+  [[nodiscard]] ErrorReport DescribeFailure(const client::Result& result);
 
   GlobalOptions options_;
   bool is_terminal_;
@@ -102,29 +98,12 @@ class Context {
 // Prompts the user, and returns whether they typed `expected`. Returns false without a terminal.
 bool Confirm(std::string_view warning, std::string_view expected);
 
-struct ErrorReport {
-  std::string_view command{};  // empty: none was named
-  ExitCode code = kExitRefused;
-  std::string_view reason{};
-  std::string_view outcome = "not-done";
-  std::string message{};
-  // The id that makes a retry safe, if any.
-  std::string request_id{};
-  // Set if a receipt was requested and a node served the request.
-  std::optional<client::Receipt> receipt{};
-  int attempts = 0;
-  // The key's state when a condition failed, as far as the node reported it.
-  std::optional<client::Version> current_version{};
-  std::optional<std::string> current_value{};
-  Encoding encoding = Encoding::kText;  // of that value
-  bool is_of_cluster = true;            // if not, `kvctl status` cannot help
-};
-
 // Prints a consistency violation on standard error, as text or as {"breach": {…}}.
 void PrintBreach(bool as_json, const client::Breach& breach);
 
 // Prints an error on standard error, as text or as {"error": {…}}.
-void PrintError(bool as_json, const ErrorReport& report);
+// `command` is empty if none was named.
+void PrintError(bool as_json, std::string_view command, const ErrorReport& report);
 
 }  // namespace quorate::kvctl
 

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "common/address.h"
+#include "common/status_macros.h"
 #include "fmt/format.h"
 #include "tools/kvctl/cli/commands.h"
 #include "tools/kvctl/cli/config_file.h"
@@ -19,24 +20,18 @@ struct ContextFlags {
   std::vector<std::string> settings;  // "timeout=10s"; an empty value takes the setting away
 };
 
-// A missing file has no contexts. Reports other failures as usage errors and returns false.
-bool LoadConfig(Context& context, Config* config) {
+// A missing file has no contexts. Other failures are usage errors.
+absl::StatusOr<Config> LoadConfig(const Context& context) {
   const std::string& path = context.options().config_file;
   if (path.empty()) {
-    context.FailUsage("neither --config nor HOME says where the file of contexts is");
-    return false;
+    return UsageError("neither --config nor HOME says where the file of contexts is");
   }
   auto read = ReadConfig(path);
-  if (!read.ok() && !absl::IsNotFound(read.status())) {
-    context.FailUsage(read.status());
-    return false;
-  }
-  *config = read.ok() ? *std::move(read) : Config();
-  return true;
+  return absl::IsNotFound(read.status()) ? Config() : AsUsage(std::move(read));
 }
 
-int FailNoContext(Context& context, const std::string& name) {
-  return context.FailAs(
+absl::Status NoContextError(Context& context, const std::string& name) {
+  return CommandError(
       kExitNotFound, "context-not-found",
       fmt::format("there is no context '{}' in {}", name, context.options().config_file));
 }
@@ -97,10 +92,10 @@ std::string ValueToKeep(const std::string& name, const std::string& typed) {
 }
 
 // Writes the file; prints the context `name` as it is now.
-int SaveConfig(Context& context, const Config& config, const std::string& name) {
+absl::Status SaveConfig(Context& context, const Config& config, const std::string& name) {
   const absl::Status status = WriteConfig(config, context.options().config_file);
   if (!status.ok()) {
-    return context.FailAs(kExitRefused, "refused", std::string(status.message()));
+    return CommandError(kExitRefused, "refused", std::string(status.message()));
   }
   const auto found = config.contexts.find(name);
   Table table = ContextTable(config);
@@ -108,18 +103,15 @@ int SaveConfig(Context& context, const Config& config, const std::string& name) 
     Table removed({"context", "removed"});
     removed.Add({name, "yes"});
     context.Print(removed, {{"name", name}, {"removed", true}});
-    return kExitDone;
+    return absl::OkStatus();
   }
   AddRow(config, name, found->second, &table);
   context.Print(table, ContextJson(config, name, found->second));
-  return kExitDone;
+  return absl::OkStatus();
 }
 
-int RunContextList(Context& context) {
-  Config config;
-  if (!LoadConfig(context, &config)) {
-    return kExitUsage;
-  }
+absl::Status RunContextList(Context& context) {
+  ASSIGN_OR_RETURN(const Config config, LoadConfig(context));
   Table table = ContextTable(config);
   Json contexts = Json::array();
   for (const auto& [name, settings] : config.contexts) {
@@ -131,22 +123,19 @@ int RunContextList(Context& context) {
                  {"current", config.current.empty() ? Json() : Json(config.current)},
                  {"contexts", std::move(contexts)}},
                 "contexts");
-  return kExitDone;
+  return absl::OkStatus();
 }
 
-int RunContextUse(Context& context, const ContextFlags& flags) {
-  Config config;
-  if (!LoadConfig(context, &config)) {
-    return kExitUsage;
-  }
+absl::Status RunContextUse(Context& context, const ContextFlags& flags) {
+  ASSIGN_OR_RETURN(Config config, LoadConfig(context));
   if (!config.contexts.contains(flags.name)) {
-    return FailNoContext(context, flags.name);
+    return NoContextError(context, flags.name);
   }
   config.current = flags.name;
   return SaveConfig(context, config, flags.name);
 }
 
-int RunContextShow(Context& context) {
+absl::Status RunContextShow(Context& context) {
   const GlobalOptions& options = context.options();
   Table table({"setting", "value", "from"});
   Json settings = Json::array();
@@ -160,23 +149,19 @@ int RunContextShow(Context& context) {
                  {"file", options.config_file},
                  {"settings", std::move(settings)}},
                 "settings");
-  return kExitDone;
+  return absl::OkStatus();
 }
 
-int RunContextSet(Context& context, const ContextFlags& flags) {
-  Config config;
-  if (!LoadConfig(context, &config)) {
-    return kExitUsage;
-  }
+absl::Status RunContextSet(Context& context, const ContextFlags& flags) {
+  ASSIGN_OR_RETURN(Config config, LoadConfig(context));
   if (!IsContextName(flags.name)) {
-    return context.FailUsage(
-        fmt::format("'{}' is not a name: 1 to 64 of a-z A-Z 0-9 - _ .", flags.name));
+    return UsageError(fmt::format("'{}' is not a name: 1 to 64 of a-z A-Z 0-9 - _ .", flags.name));
   }
   Settings& settings = config.contexts[flags.name];
   for (const std::string& pair : flags.settings) {
     const size_t equals = pair.find('=');
     if (equals == std::string::npos) {
-      return context.FailUsage(fmt::format("'{}' is not SETTING=VALUE, such as timeout=10s", pair));
+      return UsageError(fmt::format("'{}' is not SETTING=VALUE, such as timeout=10s", pair));
     }
     const std::string name = pair.substr(0, equals);
     const std::string value = ValueToKeep(name, pair.substr(equals + 1));
@@ -185,7 +170,7 @@ int RunContextSet(Context& context, const ContextFlags& flags) {
       continue;
     }
     if (const auto status = ApplySetting(name, value, &scratch); !status.ok()) {
-      return context.FailUsage(fmt::format("{}: {}", name, std::string(status.message())));
+      return UsageError(fmt::format("{}: {}", name, std::string(status.message())));
     }
     settings[name] = value;
   }
@@ -197,13 +182,10 @@ int RunContextSet(Context& context, const ContextFlags& flags) {
   return SaveConfig(context, config, flags.name);
 }
 
-int RunContextRemove(Context& context, const ContextFlags& flags) {
-  Config config;
-  if (!LoadConfig(context, &config)) {
-    return kExitUsage;
-  }
+absl::Status RunContextRemove(Context& context, const ContextFlags& flags) {
+  ASSIGN_OR_RETURN(Config config, LoadConfig(context));
   if (config.contexts.erase(flags.name) == 0) {
-    return FailNoContext(context, flags.name);
+    return NoContextError(context, flags.name);
   }
   if (config.current == flags.name) {
     config.current.clear();

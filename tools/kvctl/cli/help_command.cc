@@ -12,7 +12,7 @@
 namespace quorate::kvctl {
 namespace {
 
-int RunVersion(Context& context) {
+absl::Status RunVersion(Context& context) {
   Table table({"version"});
   table.Add({QUORATE_VERSION});
   if (context.format() == Format::kTable || context.format() == Format::kPlain) {
@@ -20,27 +20,27 @@ int RunVersion(Context& context) {
   } else {
     context.Print(table, {{"version", QUORATE_VERSION}});
   }
-  return kExitDone;
+  return absl::OkStatus();
 }
 
-int RunCompletion(Context& context, const std::string& shell) {
+absl::Status RunCompletion(Context& context, const std::string& shell) {
   context.Write(CompletionScript(shell));
-  return kExitDone;
+  return absl::OkStatus();
 }
 
-int RunHelp(Context& context, const std::vector<std::string>& path) {
+absl::Status RunHelp(Context& context, const std::vector<std::string>& path) {
   const CommandInfo root = DescribeCommands(/*with_environment=*/true);
   const TypedLine found = ReadWords(root, path);
   if (found.path.size() != path.size() + 1) {
-    return context.FailUsage(fmt::format("there is no command '{}'", fmt::join(path, " ")));
+    return UsageError(fmt::format("there is no command '{}'", fmt::join(path, " ")));
   }
   context.Write(context.json() ? CommandJson(found.command()).dump() + "\n" : HelpText(path));
-  return kExitDone;
+  return absl::OkStatus();
 }
 
-int RunMan(Context& context) {
+absl::Status RunMan(Context& context) {
   context.Write(ManPage(DescribeCommands()));
-  return kExitDone;
+  return absl::OkStatus();
 }
 
 }  // namespace

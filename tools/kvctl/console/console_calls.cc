@@ -161,7 +161,7 @@ Json AnswerCluster(Context& context, ClusterPoller* poller, const Json& request)
     kv::v1::GetLoadRequest load;
     load.set_keyspace(keyspace);
     load.set_totals_only(keyspace.empty());
-    return LoadJson(AskLoad(context, context.Connect(), NodesThatAnswer(answers), load),
+    return LoadJson(AskLoad(context, context.client(), NodesThatAnswer(answers), load),
                     kConsoleTopRows, /*base64=*/true);
   };
   const bool is_detailed = chosen != nullptr && request.value("details", false);
@@ -199,7 +199,7 @@ Json AnswerSizes(Context& context, const Json& request) {
 
 Json AnswerTuning(Context& context, const Json& request) {
   const SamplesResult result = AskSamples(
-      context, context.Connect(), request.at("keyspace"),
+      context, context.client(), request.at("keyspace"),
       std::chrono::milliseconds(request.at("window_ms").get<uint32_t>()), kConsoleSamplesMax);
   if (!result.ok()) {
     return ErrorJson(result);
@@ -246,7 +246,7 @@ Json EntryJson(const std::string& key, const auto& entry, size_t length) {
 
 Json AnswerScan(Context& context, const Json& request) {
   const client::Keyspace keyspace =
-      context.Connect()->UncheckedKeyspace(request.at("keyspace").get<std::string>());
+      context.client()->UncheckedKeyspace(request.at("keyspace").get<std::string>());
   client::ScanPage page;
   page.next_page_token = FromBase64(request.value("page_token", "")).value_or("?");
   Json entries = Json::array();
@@ -272,7 +272,7 @@ Json AnswerScan(Context& context, const Json& request) {
 
 Json AnswerGet(Context& context, const Json& request) {
   const std::string key = FromBase64(request.at("key_b64").get<std::string>()).value_or("");
-  const client::GetResult got = context.Connect()
+  const client::GetResult got = context.client()
                                     ->UncheckedKeyspace(request.at("keyspace").get<std::string>())
                                     .Get(key, {.timeout = context.options().timeout});
   if (!got.ok()) {

@@ -3,6 +3,7 @@
 #include <cstdio>
 #include <string>
 
+#include "common/status_macros.h"
 #include "tools/kvctl/cli/commands.h"
 #include "tools/kvctl/console/console_calls.h"
 #include "tools/kvctl/process/signals.h"
@@ -14,22 +15,17 @@ struct ConsoleFlags {
   uint32_t port = 0;
 };
 
-int RunConsole(Context& context, const ConsoleFlags& flags) {
-  client::Client* const client = context.Connect(Use::kOwnWaits);
-  if (client == nullptr) {
-    return kExitUsage;
-  }
+absl::Status RunConsole(Context& context, const ConsoleFlags& flags) {
+  ASSIGN_OR_RETURN(client::Client* const client, context.Connect(Use::kOwnWaits));
   // Wrong endpoints or credentials are easier to mend here than from the page.
-  if (const auto state = client->GetClusterState(context.admin_options()); !state.ok()) {
-    return context.Fail(state);
-  }
+  RETURN_IF_ERROR(context.Check(client->GetClusterState(context.admin_options())));
   if (!CatchSignals({SIGINT, SIGTERM, SIGHUP})) {
-    return context.FailAs(kExitRefused, "refused", "no file descriptors are left");
+    return CommandError(kExitRefused, "refused", "no file descriptors are left");
   }
   const auto server =
       ConsoleServer::Start(static_cast<uint16_t>(flags.port), ConsoleCallsOf(&context));
   if (!server.ok()) {
-    return context.FailAs(kExitRefused, "refused", std::string(server.status().message()));
+    return CommandError(kExitRefused, "refused", std::string(server.status().message()));
   }
   context.json() ? context.WriteLine({{"url", (*server)->url()}})
                  : context.Write((*server)->url() + "\n");
@@ -37,7 +33,7 @@ int RunConsole(Context& context, const ConsoleFlags& flags) {
   context.Warn("whoever opens this URL acts with your rights; Ctrl-C ends it");
   while (!NextSignal(std::chrono::hours(1))) {
   }
-  return kExitDone;
+  return absl::OkStatus();
 }
 
 }  // namespace

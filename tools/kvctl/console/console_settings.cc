@@ -102,7 +102,7 @@ Json SettingsForm(const client::Policy& present) {
 }
 
 Json AnswerAlter(Context& context, const Json& request) {
-  client::Client* const client = context.Connect();
+  client::Client* const client = context.client();
   const std::string name = request.at("keyspace");
   const auto knobs = KnobsOfForm(request.at("settings"));
   if (!knobs.ok()) {

@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "common/status_macros.h"
 #include "fmt/format.h"
 #include "proto/error_detail.h"
 #include "tools/kvctl/cli/commands.h"
@@ -107,9 +108,9 @@ void PrintReceipts(const Context& context, const client::BatchResult& result, Js
   }
 }
 
-int Print(Context& context, const client::BatchOperations& operations,
-          const client::BatchResult& result, bool receipt,
-          const std::vector<std::string>& keyspaces = {}) {
+absl::Status Print(Context& context, const client::BatchOperations& operations,
+                   const client::BatchResult& result, bool receipt,
+                   const std::vector<std::string>& keyspaces = {}) {
   const bool base64 = context.base64();
   std::vector<std::string> columns = {"op", "key", "outcome", "version", "value", "detail"};
   if (!keyspaces.empty()) {
@@ -147,7 +148,7 @@ int Print(Context& context, const client::BatchOperations& operations,
                   "results");
   }
   if (result.ok()) {
-    return kExitDone;
+    return absl::OkStatus();
   }
   client::WriteResult whole;
   static_cast<client::Result&>(whole) = result;
@@ -158,7 +159,7 @@ int Print(Context& context, const client::BatchOperations& operations,
                      fmt::format("{} of {} operations are not done; the first: {}", failed,
                                  result.operations.size(), std::string(result.status.message())));
   }
-  return context.Fail(whole);
+  return context.Check(whole);
 }
 
 client::BatchResult Transact(client::Client* client, const client::BatchOperations& operations,
@@ -173,21 +174,18 @@ client::BatchResult Transact(client::Client* client, const client::BatchOperatio
   return static_cast<const client::BatchResult&>(result);
 }
 
-int RunBatch(Context& context, const BatchFlags& flags) {
+absl::Status RunBatch(Context& context, const BatchFlags& flags) {
   std::ifstream file;
   if (flags.file != "-") {
     file.open(flags.file, std::ios::binary);
     if (!file.is_open()) {
-      return context.FailUsage("cannot read " + flags.file);
+      return UsageError("cannot read " + flags.file);
     }
   }
   std::vector<std::string> keyspaces;
-  const auto operations =
-      ReadBatch(flags.file == "-" ? std::cin : file, flags.transacts ? &keyspaces : nullptr,
-                context.options().keyspace);
-  if (!operations.ok()) {
-    return context.FailUsage(operations.status());
-  }
+  ASSIGN_OR_RETURN(const auto operations, AsUsage(ReadBatch(flags.file == "-" ? std::cin : file,
+                                                            flags.transacts ? &keyspaces : nullptr,
+                                                            context.options().keyspace)));
   if (context.options().is_encoding_typed()) {
     context.Warn(
         "--hex and --base64 apply only to the output; use key_b64 and value_b64 for binary input");
@@ -195,20 +193,15 @@ int RunBatch(Context& context, const BatchFlags& flags) {
   client::BatchOptions options;
   options.timeout = context.options().timeout;
   options.atomic = flags.atomic;
-  if (const auto status = ParseRequestId(flags.request_id, &options.request_id); !status.ok()) {
-    return context.FailUsage(status);
-  }
-  client::Client* client = context.Connect();
-  if (client == nullptr) {
-    return kExitUsage;
-  }
+  RETURN_IF_ERROR(ParseRequestId(flags.request_id, &options.request_id));
+  ASSIGN_OR_RETURN(client::Client* const client, context.Connect());
   const auto result = flags.transacts
-                          ? Transact(client, *operations, keyspaces, options)
-                          : client->UncheckedKeyspace(flags.keyspace).Batch(*operations, options);
+                          ? Transact(client, operations, keyspaces, options)
+                          : client->UncheckedKeyspace(flags.keyspace).Batch(operations, options);
   if (result.operations.empty()) {
-    return context.Fail(result);
+    return context.Check(result);
   }
-  return Print(context, *operations, result, flags.receipt, keyspaces);
+  return Print(context, operations, result, flags.receipt, keyspaces);
 }
 
 }  // namespace

@@ -2,6 +2,7 @@
 #include <utility>
 #include <vector>
 
+#include "common/status_macros.h"
 #include "fmt/format.h"
 #include "tools/kvctl/cli/commands.h"
 #include "tools/kvctl/data/key_flags.h"
@@ -17,8 +18,8 @@ namespace quorate::kvctl {
 namespace {
 
 // Adds those that are gone to *deleted.
-int DeleteEntries(Context& context, const client::Keyspace& keyspace, Entries& entries,
-                  uint64_t* deleted) {
+absl::Status DeleteEntries(Context& context, const client::Keyspace& keyspace, Entries& entries,
+                           uint64_t* deleted) {
   for (size_t next = 0; next < entries.size();) {
     client::BatchOperations operations;
     while (next < entries.size() && operations.all().size() < client::kBatchOperationsMax) {
@@ -32,37 +33,31 @@ int DeleteEntries(Context& context, const client::Keyspace& keyspace, Entries& e
       context.NoteApplied(
           fmt::format("{} keys are removed, and the same command removes the rest", *deleted));
     }
-    if (!result.ok()) {
-      return context.Fail(result);
-    }
+    RETURN_IF_ERROR(context.Check(result));
   }
-  return kExitDone;
+  return absl::OkStatus();
 }
 
-int RunDeletePrefix(Context& context, const DataFlags& flags) {
+absl::Status RunDeletePrefix(Context& context, const DataFlags& flags) {
   ScanFlags scan;
   scan.keyspace = flags.keyspace;
   scan.prefix = flags.prefix.value_or("");
   scan.keys_only = true;
   RangeScanner scanner(context, std::move(scan));
-  if (const int code = scanner.Open(/*newest=*/true); code != kExitDone) {
-    return code;
-  }
+  RETURN_IF_ERROR(scanner.Open(/*newest=*/true));
   // An empty prefix usually comes from an unset shell variable.
   if (scanner.range().prefix.empty()) {
-    return context.FailUsage(
+    return UsageError(
         "--prefix is empty, which would be all keys; kvctl keyspace drop removes those");
   }
   uint64_t count = 0;
-  if (const int code = scanner.Count(&count); code != kExitDone) {
-    return code;
-  }
+  RETURN_IF_ERROR(scanner.Count(&count));
   const bool deletes = count > 0 && !flags.dry_run;
   const std::string warning =
       fmt::format("This removes the {0} keys of {1} that begin with {2}.\nType {0}", count,
                   flags.keyspace, Printable(scanner.range().prefix));
   if (deletes && !flags.yes && !Confirm(warning, fmt::to_string(count))) {
-    return context.FailUsage(fmt::format(
+    return UsageError(fmt::format(
         "not confirmed; none of the {} keys was removed (--yes skips the confirmation)", count));
   }
   uint64_t deleted = 0;
@@ -71,42 +66,32 @@ int RunDeletePrefix(Context& context, const DataFlags& flags) {
     notice.Report([&] { return fmt::format("{} of {} keys removed", deleted, count); });
     return DeleteEntries(context, scanner.keyspace(), entries, &deleted);
   };
-  const int code = deletes ? scanner.Run(0, remove) : kExitDone;
+  absl::Status status = deletes ? scanner.Run(0, remove) : absl::OkStatus();
   if (context.brief()) {
     context.Write(flags.dry_run ? fmt::format("would delete {}\n", Counted(count, "key"))
                                 : fmt::format("deleted {}\n", Counted(deleted, "key")));
-    return code;
+    return status;
   }
   Table table({"counted", "deleted"});
   table.Add({fmt::to_string(count), fmt::to_string(deleted)});
   context.Print(table, {{"counted", count}, {"deleted", deleted}});
-  return code;
+  return status;
 }
 
-int RunDeleteMany(Context& context, const DataFlags& flags) {
+absl::Status RunDeleteMany(Context& context, const DataFlags& flags) {
   if (!flags.request_id.empty() || !flags.context.empty() || !flags.if_version.empty()) {
-    return context.FailUsage(
-        "--request-id, --replaces and --if-version work only with a single key");
+    return UsageError("--request-id, --replaces and --if-version work only with a single key");
   }
-  const std::vector<std::string> keys = TypedKeys(context, flags);
-  if (keys.empty()) {
-    return kExitUsage;
-  }
-  const auto options = WriteOptionsFrom(context, flags);
-  if (!options.ok()) {
-    return context.FailUsage(options.status());
-  }
-  client::Client* client = context.Connect();
-  if (client == nullptr) {
-    return kExitUsage;
-  }
+  ASSIGN_OR_RETURN(const auto keys, TypedKeys(context, flags));
+  ASSIGN_OR_RETURN(const auto options, AsUsage(WriteOptionsFrom(context, flags)));
+  ASSIGN_OR_RETURN(client::Client* const client, context.Connect());
   const client::Keyspace keyspace = client->UncheckedKeyspace(flags.keyspace);
   Table table({"key", "existed"});
   auto all = Json::array();
-  const int code = ForEachKey<client::WriteResult>(
+  const absl::Status status = ForEachKey<client::WriteResult>(
       context, keys,
       [&](const std::string& key, auto handler) {
-        keyspace.DeleteAsync(key, *options, std::move(handler));
+        keyspace.DeleteAsync(key, options, std::move(handler));
       },
       [&](const std::string& key, const client::WriteResult& result) {
         table.Add({KeyCell(context, key), result.existed ? "yes" : "no"});
@@ -121,12 +106,12 @@ int RunDeleteMany(Context& context, const DataFlags& flags) {
   if (!all.empty()) {
     context.Print(table, {{"results", std::move(all)}}, "results");
   }
-  return KeepSession(context, flags, options->session, code);
+  return KeepSession(context, flags, options.session, status);
 }
 
-int RunDelete(Context& context, const DataFlags& flags) {
+absl::Status RunDelete(Context& context, const DataFlags& flags) {
   if (flags.dry_run && !flags.prefix) {
-    return context.FailUsage(
+    return UsageError(
         "KVCTL_DRY_RUN is set, but only del --prefix has a dry run; nothing was deleted");
   }
   if (flags.prefix || !flags.more_keys.empty()) {

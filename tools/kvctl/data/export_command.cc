@@ -5,6 +5,7 @@
 #include <string_view>
 #include <utility>
 
+#include "common/status_macros.h"
 #include "fmt/format.h"
 #include "tools/kvctl/cli/commands.h"
 #include "tools/kvctl/data/range_scanner.h"
@@ -16,25 +17,23 @@ namespace {
 
 constexpr uint32_t kExportPageBytes = 2u << 20;
 
-int Export(Context& context, const ScanFlags& flags) {
+absl::Status Export(Context& context, const ScanFlags& flags) {
   RangeScanner scanner(context, flags);
-  if (const int code = scanner.Open(/*newest=*/true); code != kExitDone) {
-    return code;
-  }
+  RETURN_IF_ERROR(scanner.Open(/*newest=*/true));
   // Restored into a keyspace like this one, a key that is to stay would get the keyspace's ttl.
   const Ttl without_expiry = scanner.has_ttl() ? Ttl(client::kNeverExpires) : Ttl();
   const bool is_csv = flags.format == "csv";
   std::string_view head = is_csv ? kRecordCsvHead : "";
   std::string lines;
   uint64_t records = 0;
-  const int code = scanner.Run(kExportPageBytes, [&](Entries& entries) -> int {
+  absl::Status status = scanner.Run(kExportPageBytes, [&](Entries& entries) -> absl::Status {
     lines += std::exchange(head, "");
     for (client::ScanEntry& entry : entries) {
       if (is_csv && !entry.siblings.empty()) {
-        return context.FailAs(kExitRefused, "refused",
-                              fmt::format("key {} has several values, which CSV cannot hold: "
-                                          "leave out --format csv",
-                                          Printable(entry.key)));
+        return CommandError(kExitRefused, "refused",
+                            fmt::format("key {} has several values, which CSV cannot hold: "
+                                        "leave out --format csv",
+                                        Printable(entry.key)));
       }
       const Record record{.key = std::move(entry.key),
                           .value = std::move(entry.value),
@@ -49,24 +48,24 @@ int Export(Context& context, const ScanFlags& flags) {
     context.Write(std::string_view(lines).substr(0, ready));
     std::fflush(stdout);
     lines.erase(0, ready);
-    return kExitDone;
+    return absl::OkStatus();
   });
   context.Write(lines);
-  if (code == kExitDone && std::fflush(stdout) == 0 && std::ferror(stdout) == 0) {
+  if (status.ok() && std::fflush(stdout) == 0 && std::ferror(stdout) == 0) {
     context.Warn("this is not a snapshot; `kvctl backup create` saves one moment");
     fmt::print(stderr, "{} records exported\n", records);
   }
-  return code;
+  return status;
 }
 
-int RunExport(Context& context, const ScanFlags& flags) {
-  const int code = Export(context, flags);
-  if (code != kExitDone && code != kExitUsage && isatty(STDOUT_FILENO) == 0) {
+absl::Status RunExport(Context& context, const ScanFlags& flags) {
+  absl::Status status = Export(context, flags);
+  if (!status.ok() && ReportOf(status).code != kExitUsage && isatty(STDOUT_FILENO) == 0) {
     context.Write(flags.format == "csv"
                       ? CsvLine({kFailedExportText})
                       : Json{{kFailedExportField, kFailedExportText}}.dump() + "\n");
   }
-  return code;
+  return status;
 }
 
 }  // namespace

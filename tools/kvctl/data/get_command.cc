@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "common/status_macros.h"
 #include "fmt/format.h"
 #include "tools/kvctl/cli/commands.h"
 #include "tools/kvctl/data/key_flags.h"
@@ -27,8 +28,8 @@ void PrintSiblings(Context& context, const client::GetResult& result) {
   fmt::print(stderr, "put the merged value with --replaces {}\n", ToBase64(result.context));
 }
 
-int PrintValue(Context& context, const DataFlags& flags, const std::string& key,
-               const client::GetResult& result) {
+absl::Status PrintValue(Context& context, const DataFlags& flags, const std::string& key,
+                        const client::GetResult& result) {
   const Encoding encoding = context.options().encoding;
   if (context.json()) {
     const bool base64 = encoding == Encoding::kBase64;
@@ -48,7 +49,7 @@ int PrintValue(Context& context, const DataFlags& flags, const std::string& key,
       json["attempts"] = result.attempts;
     }
     context.Print(Table({}), json);
-    return kExitDone;
+    return absl::OkStatus();
   }
   if (context.format() == Format::kCsv) {
     std::vector<std::string> columns = {"key", "value", "version"};
@@ -73,11 +74,11 @@ int PrintValue(Context& context, const DataFlags& flags, const std::string& key,
     fmt::print(stderr, "version {}\n", result.version.ToHex());
     PrintReceipt(result.receipt, result.attempts);
   }
-  return kExitDone;
+  return absl::OkStatus();
 }
 
-int GetMany(Context& context, const DataFlags& flags, const client::Keyspace& keyspace,
-            const std::vector<std::string>& keys, const client::ReadOptions& options) {
+absl::Status GetMany(Context& context, const DataFlags& flags, const client::Keyspace& keyspace,
+                     const std::vector<std::string>& keys, const client::ReadOptions& options) {
   EntryPrinter printer(context, /*keys_only=*/false, flags.show_ttl);
   return ForEachKey<client::GetResult>(
       context, keys,
@@ -98,28 +99,20 @@ int GetMany(Context& context, const DataFlags& flags, const client::Keyspace& ke
       });
 }
 
-int RunGet(Context& context, const DataFlags& flags) {
-  const std::vector<std::string> keys = TypedKeys(context, flags);
-  if (keys.empty()) {
-    return kExitUsage;
-  }
-  const auto options = ReadOptionsFrom(context, flags);
-  if (!options.ok()) {
-    return context.FailUsage(options.status());
-  }
-  client::Client* client = context.Connect(keys.size() == 1 ? Use::kOneRead : Use::kRequests);
-  if (client == nullptr) {
-    return kExitUsage;
-  }
+absl::Status RunGet(Context& context, const DataFlags& flags) {
+  ASSIGN_OR_RETURN(const auto keys, TypedKeys(context, flags));
+  ASSIGN_OR_RETURN(const auto options, AsUsage(ReadOptionsFrom(context, flags)));
+  ASSIGN_OR_RETURN(client::Client* const client,
+                   context.Connect(keys.size() == 1 ? Use::kOneRead : Use::kRequests));
   const client::Keyspace keyspace = client->UncheckedKeyspace(flags.keyspace);
   if (keys.size() > 1) {
-    const int code = GetMany(context, flags, keyspace, keys, *options);
-    return KeepSession(context, flags, options->session, code);
+    const absl::Status status = GetMany(context, flags, keyspace, keys, options);
+    return KeepSession(context, flags, options.session, status);
   }
-  const auto result = keyspace.Get(keys[0], *options);
-  const int code = result.ok() ? PrintValue(context, flags, keys[0], result)
-                               : context.Fail(result, flags.receipt);
-  return KeepSession(context, flags, options->session, code);
+  const auto result = keyspace.Get(keys[0], options);
+  const absl::Status status = result.ok() ? PrintValue(context, flags, keys[0], result)
+                                          : context.Check(result, flags.receipt);
+  return KeepSession(context, flags, options.session, status);
 }
 
 }  // namespace

@@ -6,8 +6,8 @@
 namespace quorate::kvctl {
 namespace {
 
-int RunIncrement(Context& context, const DataFlags& flags) {
-  return RunWrite(context, flags, [&](const KeyWrite& write) -> int {
+absl::Status RunIncrement(Context& context, const DataFlags& flags) {
+  return RunWrite(context, flags, [&](const KeyWrite& write) -> absl::Status {
     client::IncrementOptions options;
     options.timeout = write.options.timeout;
     options.request_id = write.options.request_id;
@@ -19,7 +19,7 @@ int RunIncrement(Context& context, const DataFlags& flags) {
       if (flags.receipt) {
         PrintReceipt(result.receipt, result.attempts);
       }
-      return kExitDone;
+      return absl::OkStatus();
     }
     return FinishWrite(context, result, {{"value", result.value}}, flags.receipt);
   });

@@ -81,58 +81,36 @@ absl::StatusOr<client::ReadOptions> ReadOptionsFrom(const Context& context,
   return options;
 }
 
-int KeepSession(Context& context, const DataFlags& flags,
-                const std::optional<client::Session>& session, int code) {
-  if (!session) {
-    return code;
-  }
-  const absl::Status saved = SaveSession(flags.session_file, *session);
+absl::Status KeepSession(Context& context, const DataFlags& flags,
+                         const std::optional<client::Session>& session,
+                         const absl::Status& status) {
+  const absl::Status saved = session ? SaveSession(flags.session_file, *session) : absl::OkStatus();
   if (saved.ok()) {
-    return code;
+    return status;
   }
-  const int failed = context.FailAs(
+  const int code = context.Report(status);
+  const int failed = context.Report(CommandError(
       kExitRefused, "session-file",
-      fmt::format("{}; what the command did is not undone", std::string(saved.message())));
-  return code == kExitDone ? failed : code;
+      fmt::format("{}; what the command did is not undone", std::string(saved.message()))));
+  return ExitWith(status.ok() ? failed : code);
 }
 
-std::string ReadBytes(Context& context, std::string_view name, const std::string& text,
-                      bool* failed) {
-  auto bytes = ReadByteArgument(text, context.options().encoding);
-  if (!bytes.ok()) {
-    context.FailUsage(fmt::format("{}: {}", name, std::string(bytes.status().message())));
-    *failed = true;
-    return "";
-  }
-  return *std::move(bytes);
+absl::Status RunWrite(Context& context, const DataFlags& flags,
+                      const std::function<absl::Status(const KeyWrite&)>& send) {
+  std::string key;
+  std::string value;
+  RETURN_IF_ERROR(ReadNamedBytes("KEY", flags.key, context.options().encoding, &key));
+  RETURN_IF_ERROR(ReadNamedBytes("VALUE", flags.value, context.options().encoding, &value));
+  ASSIGN_OR_RETURN(const auto options, AsUsage(WriteOptionsFrom(context, flags)));
+  ASSIGN_OR_RETURN(client::Client* const client, context.Connect());
+  const absl::Status status =
+      send({client->UncheckedKeyspace(flags.keyspace), std::move(key), std::move(value), options});
+  return KeepSession(context, flags, options.session, status);
 }
 
-int RunWrite(Context& context, const DataFlags& flags,
-             const std::function<int(const KeyWrite&)>& send) {
-  bool failed = false;
-  std::string key = ReadBytes(context, "KEY", flags.key, &failed);
-  std::string value = failed ? "" : ReadBytes(context, "VALUE", flags.value, &failed);
-  if (failed) {
-    return kExitUsage;
-  }
-  const auto options = WriteOptionsFrom(context, flags);
-  if (!options.ok()) {
-    return context.FailUsage(options.status());
-  }
-  client::Client* client = context.Connect();
-  if (client == nullptr) {
-    return kExitUsage;
-  }
-  const int code =
-      send({client->UncheckedKeyspace(flags.keyspace), std::move(key), std::move(value), *options});
-  return KeepSession(context, flags, options->session, code);
-}
-
-int FinishWrite(Context& context, const client::WriteResult& result,
-                const std::vector<std::pair<std::string, Json>>& columns, bool receipt) {
-  if (!result.ok()) {
-    return context.Fail(result, receipt);
-  }
+absl::Status FinishWrite(Context& context, const client::WriteResult& result,
+                         const std::vector<std::pair<std::string, Json>>& columns, bool receipt) {
+  RETURN_IF_ERROR(context.Check(result, receipt));
   Json json = {{"version", result.version.ToHex()}};
   std::vector<std::string> head = {"version"};
   std::vector<std::string> row = {result.version.ToHex()};
@@ -156,16 +134,17 @@ int FinishWrite(Context& context, const client::WriteResult& result,
   } else {
     context.Print(table, json);
   }
-  return kExitDone;
+  return absl::OkStatus();
 }
 
-std::vector<std::string> TypedKeys(Context& context, const DataFlags& flags) {
-  bool failed = false;
-  std::vector<std::string> keys = {ReadBytes(context, "KEY", flags.key, &failed)};
-  for (size_t i = 0; i < flags.more_keys.size() && !failed; ++i) {
-    keys.push_back(ReadBytes(context, "KEY", flags.more_keys[i], &failed));
+absl::StatusOr<std::vector<std::string>> TypedKeys(const Context& context, const DataFlags& flags) {
+  const Encoding encoding = context.options().encoding;
+  std::vector<std::string> keys;
+  RETURN_IF_ERROR(ReadNamedBytes("KEY", flags.key, encoding, &keys.emplace_back()));
+  for (const std::string& typed : flags.more_keys) {
+    RETURN_IF_ERROR(ReadNamedBytes("KEY", typed, encoding, &keys.emplace_back()));
   }
-  return failed ? std::vector<std::string>() : keys;
+  return keys;
 }
 
 void AddRetryFlags(Command& command, DataFlags& flags) {

@@ -11,6 +11,7 @@
 #include <utility>
 #include <vector>
 
+#include "common/status_macros.h"
 #include "fmt/format.h"
 #include "tools/kvctl/admin/policy_text.h"
 #include "tools/kvctl/cli/command.h"
@@ -67,28 +68,21 @@ absl::Status SetRead(const ReadFlags& flags, Options* options) {
   if (flags.staleness_bound.empty()) {
     return absl::OkStatus();
   }
-  const auto bound = StalenessBoundOf(flags.staleness_bound);
-  if (!bound.ok()) {
-    return bound.status();
-  }
+  ASSIGN_OR_RETURN(const auto bound, StalenessBoundOf(flags.staleness_bound));
   if (options->read != client::ReadMode::kBounded) {
     return absl::InvalidArgumentError("--staleness-bound: requires --read bounded");
   }
-  options->staleness_bound = *bound;
+  options->staleness_bound = bound;
   return absl::OkStatus();
 }
 
 // Saves the session to --session-file even if the command failed, because a missing key is an
-// observation too. Returns `code`, the command's exit code, unless only the save failed.
-int KeepSession(Context& context, const DataFlags& flags,
-                const std::optional<client::Session>& session, int code);
+// observation too. Returns the command's `status`, unless only the save failed.
+absl::Status KeepSession(Context& context, const DataFlags& flags,
+                         const std::optional<client::Session>& session, const absl::Status& status);
 
-// Reads a key or value. On failure, reports a usage error and sets *failed.
-std::string ReadBytes(Context& context, std::string_view name, const std::string& text,
-                      bool* failed);
-
-// Reads all KEY arguments. If one cannot be read, reports that and returns no keys.
-std::vector<std::string> TypedKeys(Context& context, const DataFlags& flags);
+// Reads all KEY arguments.
+absl::StatusOr<std::vector<std::string>> TypedKeys(const Context& context, const DataFlags& flags);
 
 struct KeyWrite {
   client::Keyspace keyspace;
@@ -97,13 +91,13 @@ struct KeyWrite {
   client::WriteOptions options;
 };
 
-// Parses the flags, connects, calls `send` and saves the session. Returns the exit code.
-int RunWrite(Context& context, const DataFlags& flags,
-             const std::function<int(const KeyWrite&)>& send);
+// Parses the flags, connects, calls `send` and saves the session.
+absl::Status RunWrite(Context& context, const DataFlags& flags,
+                      const std::function<absl::Status(const KeyWrite&)>& send);
 
-// Prints a write's version and `columns`, or its error, and returns the exit code.
-int FinishWrite(Context& context, const client::WriteResult& result,
-                const std::vector<std::pair<std::string, Json>>& columns, bool receipt);
+// Prints a write's version and `columns`, or returns its error.
+absl::Status FinishWrite(Context& context, const client::WriteResult& result,
+                         const std::vector<std::pair<std::string, Json>>& columns, bool receipt);
 
 inline constexpr size_t kKeysAtOnce = 64;
 
@@ -111,7 +105,8 @@ inline constexpr size_t kKeysAtOnce = 64;
 // failures, and starts no more keys after one other than a missing key or a false condition. The
 // exit code ranks an unknown outcome first, and those two last.
 template <class R, class Ask, class Done>
-int ForEachKey(Context& context, const std::vector<std::string>& keys, Ask ask, Done done) {
+absl::Status ForEachKey(Context& context, const std::vector<std::string>& keys, Ask ask,
+                        Done done) {
   int worst = kExitDone;
   bool stops = false;
   size_t begun = 0;
@@ -126,13 +121,13 @@ int ForEachKey(Context& context, const std::vector<std::string>& keys, Ask ask, 
         continue;
       }
       if (result.reason == client::Reason::kKeyspaceNotFound) {
-        return context.Fail(result, /*receipt=*/false);
+        return context.Check(result, /*receipt=*/false);
       }
       result.status =
           absl::Status(result.status.code(), fmt::format("key {}: {}", Printable(keys[first + i]),
                                                          std::string(result.status.message())));
       std::fflush(stdout);
-      const int code = context.Fail(result, /*receipt=*/false);
+      const int code = context.Report(context.Check(result, /*receipt=*/false));
       const bool is_of_key = code == kExitNotFound || code == kExitConditionFalse;
       worst = worst == kExitDone || code == kExitUnknown || (!is_of_key && !stops) ? code : worst;
       stops = stops || !is_of_key;
@@ -142,7 +137,7 @@ int ForEachKey(Context& context, const std::vector<std::string>& keys, Ask ask, 
     context.Notify("not-tried",
                    fmt::format("the last {} keys were not tried", keys.size() - begun));
   }
-  return worst;
+  return ExitWith(worst);
 }
 
 }  // namespace quorate::kvctl

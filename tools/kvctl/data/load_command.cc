@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "common/mutex.h"
+#include "common/status_macros.h"
 #include "common/step_pump.h"
 #include "fmt/format.h"
 #include "tools/kvctl/cli/commands.h"
@@ -178,11 +179,11 @@ void PrintSummary(Context& context, const LoadSummary& summary, double seconds) 
                         {"seconds", seconds}});
 }
 
-int RunLoad(Context& context, LoadFlags flags) {
+absl::Status RunLoad(Context& context, LoadFlags flags) {
   if (context.options().is_encoding_typed() && context.options().typed_flags.contains("--prefix")) {
     auto prefix = Decode(flags.prefix, context.options().encoding);
     if (!prefix.ok()) {
-      return context.FailUsage("--prefix: " + std::string(prefix.status().message()));
+      return UsageError("--prefix: " + std::string(prefix.status().message()));
     }
     flags.prefix = *std::move(prefix);
   }
@@ -190,15 +191,12 @@ int RunLoad(Context& context, LoadFlags flags) {
   if (!flags.journal.empty()) {
     journal = std::fopen(flags.journal.c_str(), "w");
     if (journal == nullptr) {
-      return context.FailUsage("--journal: cannot write " + flags.journal);
+      return UsageError("--journal: cannot write " + flags.journal);
     }
   }
   const std::unique_ptr<std::FILE, int (*)(std::FILE*)> closer(
       journal, [](std::FILE* file) { return file == nullptr ? 0 : std::fclose(file); });
-  client::Client* client = context.Connect(Use::kOwnWaits);
-  if (client == nullptr) {
-    return kExitUsage;
-  }
+  ASSIGN_OR_RETURN(client::Client* const client, context.Connect(Use::kOwnWaits));
   std::signal(SIGTERM, OnSignal);
   std::signal(SIGINT, OnSignal);
   const auto began = SteadyClock::now();
@@ -209,12 +207,12 @@ int RunLoad(Context& context, LoadFlags flags) {
     if (summary.acknowledged + summary.unknown > 0) {
       context.NoteApplied("the summary counts the earlier writes");
     }
-    return context.Fail(gave_up);
+    return context.Check(gave_up);
   }
   if (journal != nullptr && (std::fflush(journal) != 0 || std::ferror(journal) != 0)) {
-    return context.FailUsage("--journal: writing it failed");
+    return UsageError("--journal: writing it failed");
   }
-  return kExitDone;
+  return absl::OkStatus();
 }
 
 }  // namespace

@@ -95,15 +95,16 @@ class LockedRun {
         order_(std::move(order)),
         keyspace_(std::move(keyspace)) {}
 
-  int Run() {
+  absl::Status Run() {
     client::LockResult taken = Take();
     int code = 128 + signal_;
     if (signal_ == 0) {
-      code = taken.ok() ? Hold(taken.lock) : FailToTake(taken);
+      // The error is printed now, because the release may take long and a signal may end kvctl.
+      code = context_.Report(taken.ok() ? Hold(taken.lock) : FailToTake(taken));
     }
     const client::Result released = taken.lock.Release();
     if (has_run_ && code != kExitLockLost && taken.lock.lost()) {
-      code = FailAsLost("the command has ended meanwhile", "unknown");
+      code = context_.Report(FailAsLost("the command has ended meanwhile", "unknown"));
     }
     if (!released.ok() && code != kExitLockLost) {
       context_.Notify("not-released",
@@ -113,7 +114,7 @@ class LockedRun {
     if (signal_ != 0 && signal_ != SIGQUIT && code == 128 + signal_) {
       EndBySignal(signal_);
     }
-    return code;
+    return ExitWith(code);
   }
 
  private:
@@ -160,12 +161,12 @@ class LockedRun {
     return taken;
   }
 
-  int FailToTake(const client::LockResult& taken) {
+  absl::Status FailToTake(const client::LockResult& taken) {
     if (taken.reason == client::Reason::kConditionFalse) {
-      return context_.FailAs(kExitLockHeld, "lock-held",
-                             HeldBy(taken.holder) + "; the command was not run");
+      return CommandError(kExitLockHeld, "lock-held",
+                          HeldBy(taken.holder) + "; the command was not run");
     }
-    return context_.Fail(taken);
+    return context_.Check(taken);
   }
 
   [[nodiscard]] ChildOptions CommandOf(const client::Lock& lock) const {
@@ -180,7 +181,7 @@ class LockedRun {
     return command;
   }
 
-  int Hold(const client::Lock& lock) {
+  absl::Status Hold(const client::Lock& lock) {
     if (!lock.held()) {
       return FailAsLost("the command was not run", "not-done");
     }
@@ -190,7 +191,7 @@ class LockedRun {
                                             .warning = std::min(order_.kill_after, order_.ttl / 3),
                                             .kill_after = order_.kill_after});
     if (!started.ok()) {
-      return context_.FailAs(kExitCannotRun, "cannot-run", std::string(started.status().message()));
+      return CommandError(kExitCannotRun, "cannot-run", std::string(started.status().message()));
     }
     Supervisor& supervisor = **started;
     std::optional<SupervisedExit> end;
@@ -212,25 +213,23 @@ class LockedRun {
       signal_ = caught->number;
     }
     if (!end->cannot_run.empty()) {
-      return context_.FailAs(kExitCannotRun, "cannot-run", end->cannot_run);
+      return CommandError(kExitCannotRun, "cannot-run", end->cannot_run);
     }
     has_run_ = true;
     if (end->late || !lock.held()) {
       return FailAsLost("the command was stopped, or has ended meanwhile", "unknown");
     }
-    return end->exit_code;
+    return ExitWith(end->exit_code);
   }
 
-  int FailAsLost(std::string_view what, std::string_view outcome) {
-    PrintError(context_.json(),
-               {.command = "lock",
-                .code = kExitLockLost,
-                .reason = "lock-lost",
-                .outcome = outcome,
-                .message = fmt::format("{} may be lost: it was not renewed in time, or its key was "
-                                       "changed; {}",
-                                       Name(), what)});
-    return kExitLockLost;
+  absl::Status FailAsLost(std::string_view what, std::string_view outcome) {
+    return CommandError(
+        {.code = kExitLockLost,
+         .reason = "lock-lost",
+         .outcome = std::string(outcome),
+         .message = fmt::format("{} may be lost: it was not renewed in time, or its key was "
+                                "changed; {}",
+                                Name(), what)});
   }
 
   Context& context_;
@@ -241,30 +240,22 @@ class LockedRun {
   bool has_run_ = false;  // the command
 };
 
-// Returns the program's exit code, or ends the process by the signal that ended the program.
-int RunLock(Context& context, const LockFlags& flags) {
-  auto order = ParseLockFlags(flags, context.options().encoding);
-  if (!order.ok()) {
-    return context.FailUsage(order.status());
-  }
-  client::Client* client = context.Connect(Use::kOwnWaits);
-  if (client == nullptr) {
-    return kExitUsage;
-  }
+// Exits with the program's exit code, or ends the process by the signal that ended the program.
+absl::Status RunLock(Context& context, const LockFlags& flags) {
+  ASSIGN_OR_RETURN(auto order, ParseLockFlags(flags, context.options().encoding));
+  ASSIGN_OR_RETURN(client::Client* const client, context.Connect(Use::kOwnWaits));
   // Fail on wrong endpoints instead of waiting for ever.
   client::AdminOptions options = context.admin_options();
   if (flags.wait) {
     // As in the library, even a very short wait allows a request one second.
     const std::chrono::nanoseconds least = std::chrono::seconds(1);
-    options.timeout = std::min(options.timeout, std::max(order->wait_max.value_or(least), least));
+    options.timeout = std::min(options.timeout, std::max(order.wait_max.value_or(least), least));
   }
-  if (const auto state = client->GetClusterState(options); !state.ok()) {
-    return context.Fail(state);
-  }
+  RETURN_IF_ERROR(context.Check(client->GetClusterState(options)));
   if (!CatchSignals({SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGUSR1, SIGUSR2})) {
-    return context.FailAs(kExitRefused, "internal", "cannot create a pipe");
+    return CommandError(kExitRefused, "internal", "cannot create a pipe");
   }
-  return LockedRun(context, flags, *std::move(order), client->UncheckedKeyspace(flags.keyspace))
+  return LockedRun(context, flags, std::move(order), client->UncheckedKeyspace(flags.keyspace))
       .Run();
 }
 

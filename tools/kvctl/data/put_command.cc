@@ -4,7 +4,7 @@
 namespace quorate::kvctl {
 namespace {
 
-int RunPut(Context& context, const DataFlags& flags) {
+absl::Status RunPut(Context& context, const DataFlags& flags) {
   return RunWrite(context, flags, [&](const KeyWrite& write) {
     const auto result = write.keyspace.Put(write.key, write.value, write.options);
     return FinishWrite(context, result, {}, flags.receipt);

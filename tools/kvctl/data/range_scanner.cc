@@ -4,8 +4,10 @@
 #include <functional>
 #include <utility>
 
+#include "common/status_macros.h"
 #include "fmt/format.h"
 #include "tools/kvctl/admin/replica_statuses.h"
+#include "tools/kvctl/cli/byte_argument.h"
 #include "tools/kvctl/data/key_flags.h"
 #include "tools/kvctl/output/json.h"
 #include "tools/kvctl/output/receipt_text.h"
@@ -13,21 +15,17 @@
 
 namespace quorate::kvctl {
 
-int RangeScanner::Open(bool newest) {
-  bool failed = false;
-  range_.prefix = ReadBytes(context_, "--prefix", flags_.prefix, &failed);
-  range_.begin = ReadBytes(context_, "--begin", flags_.begin, &failed);
-  range_.end = ReadBytes(context_, "--end", flags_.end, &failed);
-  range_.routing_key = ReadBytes(context_, "--routing-key", flags_.routing_key, &failed);
-  client_ = failed ? nullptr : context_.Connect();
-  if (client_ == nullptr) {
-    return kExitUsage;
-  }
+absl::Status RangeScanner::Open(bool newest) {
+  const Encoding encoding = context_.options().encoding;
+  RETURN_IF_ERROR(ReadNamedBytes("--prefix", flags_.prefix, encoding, &range_.prefix));
+  RETURN_IF_ERROR(ReadNamedBytes("--begin", flags_.begin, encoding, &range_.begin));
+  RETURN_IF_ERROR(ReadNamedBytes("--end", flags_.end, encoding, &range_.end));
+  RETURN_IF_ERROR(
+      ReadNamedBytes("--routing-key", flags_.routing_key, encoding, &range_.routing_key));
+  ASSIGN_OR_RETURN(client_, context_.Connect());
   if (newest) {
     const auto state = client_->GetClusterState(context_.admin_options());
-    if (!state.ok()) {
-      return context_.Fail(state);
-    }
+    RETURN_IF_ERROR(context_.Check(state));
     // A keyspace that this state does not have yet may use Raft.
     const client::KeyspaceInfo* const known = FindKeyspace(state.state, flags_.keyspace);
     has_ttl_ = known != nullptr && known->policy.ttl > client::kNeverExpires;
@@ -39,11 +37,11 @@ int RangeScanner::Open(bool newest) {
   options_.timeout = context_.options().timeout;
   options_.keys_only = flags_.keys_only;
   options_.reverse = flags_.reverse;
-  const absl::Status status = SetRead(flags_, &options_);
-  return status.ok() ? kExitDone : context_.FailUsage(status);
+  return SetRead(flags_, &options_);
 }
 
-int RangeScanner::Run(uint32_t page_bytes, const std::function<int(Entries&)>& on_page) {
+absl::Status RangeScanner::Run(uint32_t page_bytes,
+                               const std::function<absl::Status(Entries&)>& on_page) {
   client::ScanOptions options = options_;
   options.page_bytes = page_bytes;
   options.limit = flags_.limit;
@@ -51,11 +49,9 @@ int RangeScanner::Run(uint32_t page_bytes, const std::function<int(Entries&)>& o
     client::ScanPage page = keyspace().Scan(range_, options);
     if (!page.ok()) {
       std::fflush(stdout);
-      return context_.Fail(page);
+      return context_.Check(page);
     }
-    if (const int code = on_page(page.entries); code != kExitDone) {
-      return code;
-    }
+    RETURN_IF_ERROR(on_page(page.entries));
     if (flags_.receipt && context_.json()) {
       const Json json = {{"receipt", ReceiptJson(page.receipt)}, {"attempts", page.attempts}};
       fmt::print(stderr, "{}\n", json.dump());
@@ -68,15 +64,15 @@ int RangeScanner::Run(uint32_t page_bytes, const std::function<int(Entries&)>& o
     options.limit -= flags_.limit > 0 ? page.entries.size() : 0;
     options.page_token = std::move(page.next_page_token);
   } while (!options.page_token.empty() && std::ferror(stdout) == 0);
-  return kExitDone;
+  return absl::OkStatus();
 }
 
-int RangeScanner::Count(uint64_t* count) {
+absl::Status RangeScanner::Count(uint64_t* count) {
   WaitNotice notice(context_);
   return Run(0, [&](const Entries& entries) {
     *count += entries.size();
     notice.Report([count] { return fmt::format("{} keys counted so far", *count); });
-    return kExitDone;
+    return absl::OkStatus();
   });
 }
 

@@ -29,16 +29,16 @@ void AddRangeFlags(Command& command, ScanFlags& flags);
 
 using Entries = std::vector<client::ScanEntry>;
 
-// Runs one command's scans. Methods report their own failures and return an exit code.
+// Runs one command's scans.
 class RangeScanner {
  public:
   RangeScanner(Context& context, ScanFlags flags) : context_(context), flags_(std::move(flags)) {}
 
   // With `newest`, scans of a Raft keyspace are linearizable unless --read says otherwise.
-  int Open(bool newest);
+  absl::Status Open(bool newest);
   // Passes each page to `on_page` until that fails or the limit is reached. May be called again.
-  int Run(uint32_t page_bytes, const std::function<int(Entries&)>& on_page);
-  int Count(uint64_t* count);
+  absl::Status Run(uint32_t page_bytes, const std::function<absl::Status(Entries&)>& on_page);
+  absl::Status Count(uint64_t* count);
 
   [[nodiscard]] const client::ScanRange& range() const { return range_; }
   // Whether the keyspace has a default ttl. Valid only after Open(true).

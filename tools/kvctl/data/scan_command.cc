@@ -1,5 +1,6 @@
 #include <utility>
 
+#include "common/status_macros.h"
 #include "fmt/format.h"
 #include "tools/kvctl/cli/commands.h"
 #include "tools/kvctl/data/range_scanner.h"
@@ -8,29 +9,24 @@
 namespace quorate::kvctl {
 namespace {
 
-int RunScan(Context& context, const ScanFlags& flags) {
+absl::Status RunScan(Context& context, const ScanFlags& flags) {
   RangeScanner scanner(context, flags);
-  if (const int code = scanner.Open(/*newest=*/false); code != kExitDone) {
-    return code;
-  }
+  RETURN_IF_ERROR(scanner.Open(/*newest=*/false));
   EntryPrinter printer(context, flags.keys_only, flags.show_ttl);
   return scanner.Run(0, [&printer](const Entries& entries) {
     for (const client::ScanEntry& entry : entries) {
       printer.Print(entry);
     }
-    return kExitDone;
+    return absl::OkStatus();
   });
 }
 
-int RunCount(Context& context, ScanFlags flags) {
+absl::Status RunCount(Context& context, ScanFlags flags) {
   flags.keys_only = true;
   RangeScanner scanner(context, std::move(flags));
   uint64_t count = 0;
-  int code = scanner.Open(/*newest=*/false);
-  code = code == kExitDone ? scanner.Count(&count) : code;
-  if (code != kExitDone) {
-    return code;
-  }
+  RETURN_IF_ERROR(scanner.Open(/*newest=*/false));
+  RETURN_IF_ERROR(scanner.Count(&count));
   Table table({"count"});
   table.Add({fmt::to_string(count)});
   if (context.json() || context.format() == Format::kCsv) {
@@ -38,7 +34,7 @@ int RunCount(Context& context, ScanFlags flags) {
   } else {
     context.Write(table.Tabbed(/*head=*/false));
   }
-  return kExitDone;
+  return absl::OkStatus();
 }
 
 }  // namespace

@@ -4,7 +4,7 @@
 namespace quorate::kvctl {
 namespace {
 
-int RunTouch(Context& context, const DataFlags& flags) {
+absl::Status RunTouch(Context& context, const DataFlags& flags) {
   return RunWrite(context, flags, [&](const KeyWrite& write) {
     const auto result = write.keyspace.Touch(write.key, write.options);
     return FinishWrite(context, result, {}, flags.receipt);

@@ -73,32 +73,33 @@ absl::StatusOr<WatchedKeys> WatchedKeysOf(const WatchFlags& flags, Encoding enco
   return keys;
 }
 
-// One run of `kvctl watch`, from the moment at which signals are caught. The steps return an exit
-// code where the watch is to end.
+// One run of `kvctl watch`, from the moment at which signals are caught. The steps return a status
+// where the watch is to end.
 class WatchRun {
  public:
   WatchRun(Context& context, const WatchFlags& flags, WatchedKeys keys, ResumePoint point)
       : context_(context), flags_(flags), keys_(std::move(keys)), saved_(std::move(point)) {}
 
-  int Run(client::Watch& watch) {
-    std::optional<int> code;
-    while (!code) {
+  absl::Status Run(client::Watch& watch) {
+    std::optional<absl::Status> end;
+    while (!end) {
       const auto asked = std::chrono::steady_clock::now();
       std::optional<client::WatchUpdate> update;
-      while (!(code = Poll()) && !(update = watch.NextFor(kWatchTick))) {
+      while (!(end = Poll()) && !(update = watch.NextFor(kWatchTick))) {
         if (std::chrono::steady_clock::now() - asked > kWatchSilenceMax &&
             !std::exchange(waiting_, true)) {
           context_.Notify("waiting", "no node serves the watch; waiting");
         }
       }
       if (update) {
-        code = update->ok() ? Take(*std::move(update)) : FailOf(*std::move(update));
+        end = update->ok() ? Take(*std::move(update)) : FailOf(*std::move(update));
       }
     }
     if (signal_ != 0) {
+      end = ExitWith(context_.Report(*end));
       EndBySignal(signal_);
     }
-    return *code;
+    return *end;
   }
 
  private:
@@ -111,26 +112,26 @@ class WatchRun {
   }
 
   // Checks for a signal or a closed pipe: `| head -1` must end without another change.
-  std::optional<int> Poll() {
+  std::optional<absl::Status> Poll() {
     pollfd output = {flags_.program.empty() ? STDOUT_FILENO : -1, 0, 0};
     Wait(std::chrono::milliseconds(0), &output);
     if (signal_ != 0 || (output.revents & (POLLERR | POLLHUP)) != 0) {
-      return kExitDone;
+      return absl::OkStatus();
     }
     return std::nullopt;
   }
 
-  int FailOf(client::WatchUpdate failed) {
+  absl::Status FailOf(client::WatchUpdate failed) {
     const bool gone = failed.exact_reason() == client::ExactReason::kChangesGone;
     std::string message(failed.status.message());
     if (!saved_.token.empty() && (gone || failed.reason == client::Reason::kInvalidArgument)) {
       message += fmt::format("; remove {} to start again", flags_.resume_file);
     }
     if (gone) {
-      return context_.FailAs(kExitRefused, "changes-gone", message);
+      return CommandError(kExitRefused, "changes-gone", message);
     }
     failed.status = absl::Status(failed.status.code(), message);
-    return context_.Fail(failed);
+    return context_.Check(failed);
   }
 
   void ReportState(const std::vector<uint32_t>& stalled) {
@@ -148,13 +149,13 @@ class WatchRun {
     stalled_ = stalled;
   }
 
-  std::optional<int> Save(ResumePoint point) {
+  std::optional<absl::Status> Save(ResumePoint point) {
     if (flags_.resume_file.empty() || point == saved_) {
       return std::nullopt;
     }
     if (const absl::Status status = SaveResumePoint(flags_.resume_file, keys_, point);
         !status.ok()) {
-      return context_.FailAs(kExitRefused, "resume-file", std::string(status.message()));
+      return CommandError(kExitRefused, "resume-file", std::string(status.message()));
     }
     saved_ = std::move(point);
     return std::nullopt;
@@ -173,20 +174,20 @@ class WatchRun {
     return false;
   }
 
-  std::optional<int> Take(client::WatchUpdate update) {
+  std::optional<absl::Status> Take(client::WatchUpdate update) {
     using Kind = client::WatchEvent::Kind;
     ReportState(update.stalled_partitions);
     if (saved_.torn) {
       update.events.insert(update.events.begin(), client::WatchEvent{.kind = Kind::kReset});
     }
     ResumePoint point{.token = update.resume_token, .ready = saved_.ready};
-    if (const auto code = MayTear(update.events) ? Save({.torn = true}) : std::nullopt) {
-      return code;
+    if (auto end = MayTear(update.events) ? Save({.torn = true}) : std::nullopt) {
+      return end;
     }
     bool enough = false;
     for (const client::WatchEvent& event : update.events) {
-      if (const auto code = Deliver(event)) {
-        return code;
+      if (auto end = Deliver(event)) {
+        return end;
       }
       if (IsOfAKey(event)) {
         enough = ++reported_ == flags_.count || enough;
@@ -196,21 +197,21 @@ class WatchRun {
       }
       // A resume token cannot point into the middle of a message.
       if (enough && flags_.resume_file.empty()) {
-        return kExitDone;
+        return absl::OkStatus();
       }
     }
     if (!flags_.resume_file.empty() && flags_.program.empty() && !update.events.empty()) {
       fdatasync(STDOUT_FILENO);  // where it is a file, the token must not outlast its lines
     }
-    if (const auto code = Save(std::move(point))) {
-      return code;
+    if (auto end = Save(std::move(point))) {
+      return end;
     }
-    return enough ? std::optional<int>(kExitDone) : std::nullopt;
+    return enough ? std::optional<absl::Status>(absl::OkStatus()) : std::nullopt;
   }
 
-  std::optional<int> Deliver(const client::WatchEvent& event) {
+  std::optional<absl::Status> Deliver(const client::WatchEvent& event) {
     if (signal_ != 0) {
-      return kExitDone;
+      return absl::OkStatus();
     }
     if (flags_.program.empty() && context_.brief()) {
       return Print(EventWords(event, flags_.keys_only, context_.options().encoding));
@@ -224,13 +225,13 @@ class WatchRun {
   }
 
   // In pieces that cannot block, so that a reader that has stopped keeps no signal waiting.
-  std::optional<int> Print(std::string_view line) {
+  std::optional<absl::Status> Print(std::string_view line) {
     auto unsignalled = std::chrono::steady_clock::now();
     while (!line.empty()) {
       if (signal_ == 0) {
         unsignalled = std::chrono::steady_clock::now();
       } else if (std::chrono::steady_clock::now() - unsignalled > kLineEndTimeMax) {
-        return kExitDone;
+        return absl::OkStatus();
       }
       pollfd output = {STDOUT_FILENO, POLLOUT, 0};
       Wait(kWatchTick, &output);
@@ -242,23 +243,23 @@ class WatchRun {
       if (size >= 0) {
         line.remove_prefix(static_cast<size_t>(size));
       } else if (errno == EPIPE) {
-        return kExitDone;
+        return absl::OkStatus();
       } else if (errno != EAGAIN && errno != EINTR) {
-        return context_.FailAs(kExitRefused, "output",
-                               "writing failed: " + std::generic_category().message(errno));
+        return CommandError(kExitRefused, "output",
+                            "writing failed: " + std::generic_category().message(errno));
       }
     }
     return std::nullopt;
   }
 
-  std::optional<int> RunProgram(const client::WatchEvent& event) {
+  std::optional<absl::Status> RunProgram(const client::WatchEvent& event) {
     ChildOptions options{.command = flags_.program,
                          .environment = EventVariables(event),
                          .dropped = "KVCTL_EVENT_",
                          .input = MemoryFileWith(event.value)};
     if (options.input < 0) {
-      return context_.FailAs(kExitCannotRun, "cannot-run",
-                             "cannot buffer the value: " + std::generic_category().message(errno));
+      return CommandError(kExitCannotRun, "cannot-run",
+                          "cannot buffer the value: " + std::generic_category().message(errno));
     }
     options.environment["KVCTL_EVENT_KEYSPACE"] = flags_.keyspace;
     options.environment.merge(
@@ -266,7 +267,7 @@ class WatchRun {
     auto program = ChildProcess::Start(options);
     close(options.input);
     if (!program.ok()) {
-      return context_.FailAs(kExitCannotRun, "cannot-run", std::string(program.status().message()));
+      return CommandError(kExitCannotRun, "cannot-run", std::string(program.status().message()));
     }
     std::optional<int> code;
     while (!(code = program->ExitCode())) {
@@ -281,17 +282,16 @@ class WatchRun {
       StopDescendants(kOrphanKillAfter);
     }
     // Whatever the exit code of a command that was interrupted: it may not have done its work.
-    if (const auto ended = Poll()) {
+    if (auto ended = Poll()) {
       return ended;
     }
     if (*code == 0) {
       return std::nullopt;
     }
     const std::string of = IsOfAKey(event) ? " of " + Printable(event.key) : "";
-    return context_.FailAs(
-        kExitRefused, "command-failed",
-        fmt::format("{} ended with exit code {} at the event '{}'{}", flags_.program[0], *code,
-                    client::PrintedText(event.kind), of));
+    return CommandError(kExitRefused, "command-failed",
+                        fmt::format("{} ended with exit code {} at the event '{}'{}",
+                                    flags_.program[0], *code, client::PrintedText(event.kind), of));
   }
 
   Context& context_;
@@ -305,47 +305,37 @@ class WatchRun {
   std::vector<uint32_t> stalled_;
 };
 
-int RunWatch(Context& context, const WatchFlags& flags) {
-  const auto keys = WatchedKeysOf(flags, context.options().encoding);
-  if (!keys.ok()) {
-    return context.FailUsage(keys.status());
-  }
+absl::Status RunWatch(Context& context, const WatchFlags& flags) {
+  ASSIGN_OR_RETURN(const auto keys, WatchedKeysOf(flags, context.options().encoding));
   absl::StatusOr<ResumePoint> point = ResumePoint();
   if (!flags.resume_file.empty()) {
-    point = LoadResumePoint(flags.resume_file, *keys);
+    point = LoadResumePoint(flags.resume_file, keys);
   }
-  if (!point.ok()) {
-    return context.FailUsage(point.status());
-  }
+  RETURN_IF_ERROR(AsUsage(point.status()));
   if (point->ready && flags.until_ready) {
-    return context.FailUsage(fmt::format(
+    return UsageError(fmt::format(
         "--until-ready: the watch of {} was ready before, and would not end", flags.resume_file));
   }
   if (point->torn && flags.fail_on_gap) {
-    return context.FailAs(
+    return CommandError(
         kExitRefused, "changes-gone",
         fmt::format("the last run ended before the initial state was complete; remove {} to "
                     "start again",
                     flags.resume_file));
   }
-  client::Client* client = context.Connect(Use::kOwnWaits);
-  if (client == nullptr) {
-    return kExitUsage;
-  }
+  ASSIGN_OR_RETURN(client::Client* const client, context.Connect(Use::kOwnWaits));
   // Fail on wrong endpoints instead of waiting for ever.
-  if (const auto state = client->GetClusterState(context.admin_options()); !state.ok()) {
-    return context.Fail(state);
-  }
+  RETURN_IF_ERROR(context.Check(client->GetClusterState(context.admin_options())));
   if (!CatchSignals({SIGHUP, SIGINT, SIGTERM})) {
-    return context.FailAs(kExitRefused, "internal", "cannot create a pipe");
+    return CommandError(kExitRefused, "internal", "cannot create a pipe");
   }
   client::WatchOptions options;
   options.from_now = flags.from_now && !point->torn;
   options.resume_token = point->token;
   options.fail_on_gap = flags.fail_on_gap;
   options.keys_only = flags.keys_only;
-  client::Watch watch = client->UncheckedKeyspace(flags.keyspace).Watch(keys->range, options);
-  return WatchRun(context, flags, *keys, *point).Run(watch);
+  client::Watch watch = client->UncheckedKeyspace(flags.keyspace).Watch(keys.range, options);
+  return WatchRun(context, flags, keys, *point).Run(watch);
 }
 
 }  // namespace

@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "common/status_macros.h"
 #include "fmt/format.h"
 #include "tools/kvctl/access/access_change.h"
 #include "tools/kvctl/cli/commands.h"
@@ -79,7 +80,7 @@ class Signals {
   sigset_t before_{};
 };
 
-// One run of the command. Its steps return an exit code where it is to end.
+// One run of the command.
 class Demo {
  public:
   Demo(Context& context, const DemoFlags& flags)
@@ -88,20 +89,21 @@ class Demo {
         count_(flags.nodes.value_or(flags.console ? kLabNodesDefault : kNodesDefault)),
         cluster_(FindKvd(), flags.keep) {}
 
-  int RunSteps();
+  absl::Status RunSteps();
 
  private:
-  using Step = std::optional<int>;
-
-  Step WaitForNodes(bool ready);
-  Step StartNodes();
-  Step Initialise();
-  Step Load();
+  absl::Status WaitForNodes(bool ready);
+  absl::Status StartNodes();
+  absl::Status Initialise();
+  absl::Status Load();
   void Print();
-  int RunProgram();
-  int WaitForTheEnd();
+  absl::Status RunProgram();
+  absl::Status WaitForTheEnd();
 
-  int Fail(const std::string& what) { return context_.FailAs(kExitRefused, "refused", what); }
+  static absl::Status AsRefused(const absl::Status& status) {
+    return status.ok() ? status
+                       : CommandError(kExitRefused, "refused", std::string(status.message()));
+  }
   void Say(const std::string& what) {
     if (!context_.json()) {
       fmt::print(stderr, "{}\n", what);
@@ -118,7 +120,7 @@ class Demo {
 };
 
 // Until each node answers, or is ready, too.
-Demo::Step Demo::WaitForNodes(bool ready) {
+absl::Status Demo::WaitForNodes(bool ready) {
   const auto end = SteadyClock::now() + kReadyTime;
   const auto& nodes = cluster_.nodes();
   while (true) {
@@ -129,23 +131,23 @@ Demo::Step Demo::WaitForNodes(bool ready) {
       return answer.ok() && (!ready || answer.node.ready);
     });
     if (static_cast<size_t>(good) == nodes.size()) {
-      return std::nullopt;
+      return absl::OkStatus();
     }
-    if (const absl::Status alive = cluster_.CheckAlive(); !alive.ok()) {
-      return Fail(std::string(alive.message()));
-    }
+    RETURN_IF_ERROR(AsRefused(cluster_.CheckAlive()));
     if (SteadyClock::now() > end) {
-      return Fail(fmt::format("{} of {} nodes came up within {} s; --keep leaves their logs", good,
-                              nodes.size(), kReadyTime.count()));
+      return CommandError(
+          kExitRefused, "refused",
+          fmt::format("{} of {} nodes came up within {} s; --keep leaves their logs", good,
+                      nodes.size(), kReadyTime.count()));
     }
     if (const int number = signals_.Wait(kInterval); number != 0) {
-      return 128 + number;
+      return ExitWith(128 + number);
     }
   }
 }
 
 // The lab starts only its first node here, because its nodes must join in order.
-Demo::Step Demo::StartNodes() {
+absl::Status Demo::StartNodes() {
   absl::Status status = cluster_.Prepare(flags_.secure);
   if (status.ok() && flags_.console) {
     lab_ = std::make_unique<Lab>(&cluster_);
@@ -162,47 +164,37 @@ Demo::Step Demo::StartNodes() {
   auto connected = status.ok() ? client::Client::Connect({.endpoints = cluster_.endpoints()},
                                                          cluster_.credentials())
                                : status;
-  if (!connected.ok()) {
-    return Fail(std::string(connected.status().message()));
-  }
+  RETURN_IF_ERROR(AsRefused(connected.status()));
   client_ = *std::move(connected);
   return WaitForNodes(/*ready=*/false);
 }
 
-Demo::Step Demo::Initialise() {
+absl::Status Demo::Initialise() {
   const auto init =
       client_->Init(cluster_.nodes()[0].address, /*force=*/false, {.timeout = kRequestTime});
-  if (!init.ok()) {
-    return context_.Fail(init);
+  RETURN_IF_ERROR(context_.Check(init));
+  RETURN_IF_ERROR(WaitForNodes(/*ready=*/true));
+  while (cluster_.nodes().size() < count_) {
+    RETURN_IF_ERROR(AsRefused(lab_->AddNode()));
+    RETURN_IF_ERROR(WaitForNodes(/*ready=*/true));
   }
-  Step end = WaitForNodes(/*ready=*/true);
-  while (!end && cluster_.nodes().size() < count_) {
-    const absl::Status status = lab_->AddNode();
-    end = status.ok() ? WaitForNodes(/*ready=*/true) : Fail(std::string(status.message()));
-  }
-  return end;
+  return absl::OkStatus();
 }
 
-Demo::Step Demo::Load() {
+absl::Status Demo::Load() {
   if (flags_.secure) {
     const auto required = client_->ChangeAccess(client::RequireNames(), {.timeout = kRequestTime});
-    if (!required.ok()) {
-      return context_.Fail(required);
-    }
+    RETURN_IF_ERROR(context_.Check(required));
   }
   const auto created = client_->CreateKeyspace(kKeyspace, {}, {.timeout = kRequestTime});
-  if (!created.ok()) {
-    return context_.Fail(created);
-  }
+  RETURN_IF_ERROR(context_.Check(created));
   client::WriteOptions options;
   options.timeout = kRequestTime;
   const client::Keyspace keyspace = client_->UncheckedKeyspace(kKeyspace);
   for (const auto& [key, value] : kRecords) {
-    if (const auto put = keyspace.Put(key, value, options); !put.ok()) {
-      return context_.Fail(put);
-    }
+    RETURN_IF_ERROR(context_.Check(keyspace.Put(key, value, options)));
   }
-  return std::nullopt;
+  return absl::OkStatus();
 }
 
 void Demo::Print() {
@@ -249,26 +241,25 @@ void Demo::Print() {
   }
 }
 
-int Demo::RunProgram() {
+absl::Status Demo::RunProgram() {
   const auto variables = VariablesOfProgram(cluster_.endpoints(), cluster_.credentials());
-  auto program = ChildProcess::Start(
-      {.command = flags_.program, .environment = variables, .dropped = "", .log_file = ""});
-  if (!program.ok()) {
-    return context_.FailUsage(program.status());
-  }
+  ASSIGN_OR_RETURN(
+      auto program,
+      AsUsage(ChildProcess::Start(
+          {.command = flags_.program, .environment = variables, .dropped = "", .log_file = ""})));
   while (true) {
-    if (const auto code = program->ExitCode()) {
-      return *code;
+    if (const auto code = program.ExitCode()) {
+      return ExitWith(*code);
     }
     // The terminal sends Ctrl-C to the program too. Other signals must be forwarded.
     const int number = signals_.Wait(kInterval);
     if (number == SIGTERM || number == SIGHUP) {
-      program->Signal(number);
+      program.Signal(number);
     }
   }
 }
 
-int Demo::WaitForTheEnd() {
+absl::Status Demo::WaitForTheEnd() {
   std::string reported;
   int number = 0;
   while (number == 0) {
@@ -285,40 +276,33 @@ int Demo::WaitForTheEnd() {
   }
   Say(flags_.keep ? fmt::format("\nstopping; the nodes' data stays in {}", cluster_.directory())
                   : "\nstopping");
-  return kExitDone;
+  return absl::OkStatus();
 }
 
-int Demo::RunSteps() {
+absl::Status Demo::RunSteps() {
   if (flags_.console && (count_ < 3 || !flags_.program.empty())) {
-    return context_.FailUsage("--console needs at least three nodes, and runs no program");
+    return UsageError("--console needs at least three nodes, and runs no program");
   }
   Say(fmt::format("starting {} node{} …", count_, count_ == 1 ? "" : "s"));
-  if (const Step end = StartNodes()) {
-    return *end;
-  }
+  RETURN_IF_ERROR(StartNodes());
   Say("making them one cluster …");
-  if (const Step end = Initialise()) {
-    return *end;
-  }
+  RETURN_IF_ERROR(Initialise());
   Say(fmt::format("creating the keyspace {} and loading {} records …", kKeyspace, kRecords.size()));
-  if (const Step end = Load()) {
-    return *end;
-  }
+  RETURN_IF_ERROR(Load());
   client_.reset();
   if (!flags_.program.empty()) {
     return RunProgram();
   }
-  if (const absl::Status status =
-          lab_ == nullptr ? absl::OkStatus()
-                          : lab_->Open(context_.options(), static_cast<uint16_t>(flags_.port));
-      !status.ok()) {
-    return Fail(std::string(status.message()));
+  if (lab_ != nullptr) {
+    RETURN_IF_ERROR(AsRefused(lab_->Open(context_.options(), static_cast<uint16_t>(flags_.port))));
   }
   Print();
   return WaitForTheEnd();
 }
 
-int RunDemo(Context& context, const DemoFlags& flags) { return Demo(context, flags).RunSteps(); }
+absl::Status RunDemo(Context& context, const DemoFlags& flags) {
+  return Demo(context, flags).RunSteps();
+}
 
 }  // namespace
 

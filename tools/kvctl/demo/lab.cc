@@ -63,7 +63,7 @@ absl::Status Lab::Open(GlobalOptions options, uint16_t port) {
   options.credentials = cluster_->credentials();
   auto load = client::Client::Connect({.endpoints = options.endpoints}, options.credentials);
   context_ = std::make_unique<Context>(std::move(options));
-  if (!load.ok() || context_->Connect(Use::kOwnWaits) == nullptr) {
+  if (!load.ok() || context_->Report(context_->Connect(Use::kOwnWaits).status()) != kExitDone) {
     return absl::InternalError("cannot connect to the nodes");
   }
   // The experiments rely on a replica in each zone, and repair would empty a zone that is cut off.
@@ -155,7 +155,7 @@ void Lab::BeginExperimentIfHealed(const Json& nodes) {
 absl::Status Lab::Act(const Json& request) {
   const std::string action = request.at("action");
   const auto state =
-      action == "add" ? context_->Connect()->GetClusterState() : client::ClusterStateResult();
+      action == "add" ? context_->client()->GetClusterState() : client::ClusterStateResult();
   const MutexLock lock(&mutex_);
   trouble_.clear();
   if (action == "add") {

@@ -78,16 +78,13 @@ void PrintNotes(const Context& context, const ImportInput& input) {
   }
 }
 
-int FailInput(Context& context, const absl::Status& status, const ImportCounts& counts) {
+absl::Status InputError(Context& context, const absl::Status& status, const ImportCounts& counts) {
   client::Result result;
   result.outcome = client::Outcome::kNotDone;
   result.reason = client::Reason::kInvalidArgument;
   result.status = status;
-  const int code = context.Fail(result);
-  if (!context.json()) {
-    fmt::print(stderr, "{} records were imported before it\n", counts.records);
-  }
-  return code;
+  return WithNote(context.Check(result),
+                  fmt::format("{} records were imported before it", counts.records));
 }
 
 bool IsNamedAsEnvFile(const std::string& path) {
@@ -182,7 +179,7 @@ class ImportRun {
         batcher_(std::bind_front(&ImportRun::SendBatch, this), BatchOf(flags)),
         importer_(std::bind_front(&ImportRun::SendOne, this), OptionsFor(flags)) {}
 
-  int Run(bool resumes);
+  absl::Status Run(bool resumes);
 
  private:
   Importer::Options OptionsFor(const ImportFlags& flags);
@@ -249,11 +246,11 @@ Importer::Options ImportRun::OptionsFor(const ImportFlags& flags) {
           .flush = [this] { batcher_.Flush(); }};
 }
 
-int ImportRun::Run(bool resumes) {
+absl::Status ImportRun::Run(bool resumes) {
   const std::optional<Checkpoint> earlier = LoadCheckpoint(target_.mark_path);
   if (earlier && resumes) {
     if (const absl::Status status = SkipTo(*earlier); !status.ok()) {
-      return FailInput(context_, status, {});
+      return InputError(context_, status, {});
     }
   }
   if (earlier) {
@@ -284,19 +281,19 @@ int ImportRun::Run(bool resumes) {
   const client::WriteResult failure = importer_.failure();
   if (failure.ok() && input_status.ok()) {
     std::remove(target_.mark_path.c_str());
-    return kExitDone;
+    return absl::OkStatus();
   }
   marks_.emplace_back(puts_, put_mark_);
   SaveProgress();
   if (!failure.ok() && counts.records + counts.unknown > 0) {
     context_.NoteApplied(fmt::format("{} imported so far", Counted(counts.records, "record")));
   }
-  const int code =
-      failure.ok() ? FailInput(context_, input_status, counts) : context_.Fail(failure);
-  if (saved_.records > 0 && !context_.json()) {
-    fmt::print(stderr, "with --resume it continues after record {}\n", saved_.records);
-  }
-  return code;
+  const absl::Status error =
+      failure.ok() ? InputError(context_, input_status, counts) : context_.Check(failure);
+  return saved_.records == 0
+             ? error
+             : WithNote(error,
+                        fmt::format("with --resume it continues after record {}", saved_.records));
 }
 
 absl::Status ImportRun::SkipTo(const Checkpoint& mark) {
@@ -380,37 +377,31 @@ void ImportRun::SaveProgress() {
   saved_at_ = SteadyClock::now();
 }
 
-int RunImport(Context& context, const ImportFlags& flags) {
-  const auto form = FormOf(flags, context.options());
-  const auto file = form.ok() ? FileSource::Open(flags.file) : form.status();
-  if (!file.ok()) {
-    return context.FailUsage(file.status());
-  }
+absl::Status RunImport(Context& context, const ImportFlags& flags) {
+  ASSIGN_OR_RETURN(const InputFormat form, FormOf(flags, context.options()));
+  ASSIGN_OR_RETURN(const auto file, AsUsage(FileSource::Open(flags.file)));
   auto largest =
-      (*file)->size() > 0 ? CheckFile(context, flags.file, *form, client::kValueBytesMax) : 0;
+      file->size() > 0 ? CheckFile(context, flags.file, form, client::kValueBytesMax) : 0;
   if (!largest.ok()) {
-    return FailInput(context, largest.status(), {});
+    return InputError(context, largest.status(), {});
   }
-  client::Client* client = context.Connect(Use::kOwnWaits);
-  if (client == nullptr) {
-    return kExitUsage;
-  }
+  ASSIGN_OR_RETURN(client::Client* const client, context.Connect(Use::kOwnWaits));
   // Without the keyspace's policy, the import would drop siblings and ignore --resume.
   const auto state = client->GetClusterState(context.admin_options());
   if (!state.ok()) {
     PrintSummary(context, {}, 0, flags.if_absent);
-    return context.Fail(state);
+    return context.Check(state);
   }
   ImportTarget target = TargetOf(state.state, flags);
   // Once more, to name the record.
   if (*largest > target.value_bytes_max) {
-    largest = CheckFile(context, flags.file, *form, target.value_bytes_max);
+    largest = CheckFile(context, flags.file, form, target.value_bytes_max);
   }
   if (!largest.ok()) {
-    return FailInput(context, largest.status(), {});
+    return InputError(context, largest.status(), {});
   }
   return ImportRun(context, client->UncheckedKeyspace(flags.keyspace), flags, std::move(target),
-                   file->get(), *form)
+                   file.get(), form)
       .Run(flags.resume);
 }
 

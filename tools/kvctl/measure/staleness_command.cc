@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "common/status_macros.h"
 #include "common/text_parsing.h"
 #include "fmt/format.h"
 #include "tools/kvctl/cli/commands.h"
@@ -95,17 +96,15 @@ std::string ReplicasText(const Json& report, bool has_log) {
       (has_log ? table : table.Without("lag p50").Without("lag p99").Without("lag max")).Aligned());
 }
 
-int RunStaleness(Context& context, client::Client* client, const StalenessFlags& flags) {
+absl::Status RunStaleness(Context& context, client::Client* client, const StalenessFlags& flags) {
   const SamplesResult result = FetchSamples(context, client, flags);
-  if (!result.ok()) {
-    return context.Fail(result);
-  }
+  RETURN_IF_ERROR(context.Check(result));
   const Json report = StalenessJson(result.samples);
   if (context.format() == Format::kTable) {
     const bool has_log = result.samples.keyspace.policy.replication != client::Replication::kQuorum;
     context.Write(SummaryLine(report) + (report["curve"].empty() ? "" : CurveText(report)) +
                   (report["replicas"].empty() ? "" : ReplicasText(report, has_log)));
-    return kExitDone;
+    return absl::OkStatus();
   }
   Table table({"after_ms", "lower", "estimate", "upper", "basis"});
   for (const Json& point : report["curve"]) {
@@ -115,7 +114,7 @@ int RunStaleness(Context& context, client::Client* client, const StalenessFlags&
   context.Print(table, report);
   std::fflush(stdout);
   context.Remark(report["summary"].get<std::string>());
-  return kExitDone;
+  return absl::OkStatus();
 }
 
 Table TuningTable(const Json& report) {
@@ -189,15 +188,13 @@ std::string TuningText(const Json& report) {
          lost;
 }
 
-int RunTune(Context& context, client::Client* client, const StalenessFlags& flags) {
+absl::Status RunTune(Context& context, client::Client* client, const StalenessFlags& flags) {
   const TuningGoals& goals = flags.goals;
   if (!(goals.stale_probability >= 0 && goals.stale_probability <= 1)) {
-    return context.FailUsage("--stale-probability: a number from 0 to 1, such as 0.001");
+    return UsageError("--stale-probability: a number from 0 to 1, such as 0.001");
   }
   const SamplesResult result = FetchSamples(context, client, flags);
-  if (!result.ok()) {
-    return context.Fail(result);
-  }
+  RETURN_IF_ERROR(context.Check(result));
   const Json report = TuningJson(result.samples, goals, Tune(result.samples, goals));
   if (context.format() == Format::kTable) {
     context.Write(SummaryLine(report) + (result.samples.writes.empty() ? "" : TuningText(report)));
@@ -209,11 +206,11 @@ int RunTune(Context& context, client::Client* client, const StalenessFlags& flag
         report["command"].is_null() ? "" : report["command"].get<std::string>()));
   }
   if (!flags.plot.empty() && !(std::ofstream(flags.plot) << TuningPlot(report) << std::flush)) {
-    return context.FailAs(kExitRefused, "refused", fmt::format("{} cannot be written", flags.plot));
+    return CommandError(kExitRefused, "refused", fmt::format("{} cannot be written", flags.plot));
   }
   const bool has_choice = std::ranges::any_of(
       report["settings"], [](const Json& each) { return each["chosen"] == true; });
-  return has_choice ? kExitDone : kExitRefused;
+  return ExitWith(has_choice ? kExitDone : kExitRefused);
 }
 
 }  // namespace

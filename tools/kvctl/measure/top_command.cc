@@ -3,13 +3,13 @@
 #include <cstdio>
 #include <optional>
 #include <string>
-#include <thread>
 #include <vector>
 
+#include "common/status_macros.h"
 #include "fmt/format.h"
 #include "fmt/ranges.h"
+#include "tools/kvctl/admin/wait_loop.h"
 #include "tools/kvctl/cli/commands.h"
-#include "tools/kvctl/cli/duration.h"
 #include "tools/kvctl/measure/reports.h"
 #include "tools/kvctl/output/entry_printer.h"
 #include "tools/kvctl/output/live_screen.h"
@@ -105,18 +105,15 @@ Table TopTable(const Context& context, const Json& load) {
   return table;
 }
 
-int ShowTop(Context& context, client::Client* client, const TopFlags& flags, LiveScreen* screen) {
+absl::Status ShowTop(Context& context, client::Client* client, const TopFlags& flags,
+                     LiveScreen* screen) {
   const auto state = client->GetClusterState(context.admin_options());
-  if (!state.ok()) {
-    return context.Fail(state);
-  }
+  RETURN_IF_ERROR(context.Check(state));
   kv::v1::GetLoadRequest request;
   const bool has_flag = flags.name.empty() && context.options().typed_flags.contains("--keyspace");
   request.set_keyspace(has_flag ? context.options().keyspace : flags.name);
   const LoadResult result = AskLoad(context, client, state.state.nodes, request);
-  if (!result.ok()) {
-    return context.Fail(result);
-  }
+  RETURN_IF_ERROR(context.Check(result));
   Json load = {{"time", NowText()}};
   load.update(LoadJson(result, flags.limit, context.base64()));
   if (context.format() == Format::kTable) {
@@ -136,27 +133,17 @@ int ShowTop(Context& context, client::Client* client, const TopFlags& flags, Liv
         fmt::format("the load of node {} is missing: no answer", fmt::join(result.silent, ", ")));
   }
   std::fflush(stdout);
-  return kExitDone;
+  return absl::OkStatus();
 }
 
-int RunTop(Context& context, client::Client* client, const TopFlags& flags) {
+absl::Status RunTop(Context& context, client::Client* client, const TopFlags& flags) {
   if (!flags.watch && !context.brief() && flags.count == 0) {
     return ShowTop(context, client, flags, /*screen=*/nullptr);
   }
-  const std::string text = flags.watch.value_or("");
-  const auto interval = ParseDuration(text.empty() ? "2s" : text);
-  if (!interval) {
-    return context.FailUsage(
-        fmt::format("--watch: '{}' is not a time such as 2s, 500ms or 1m", text));
-  }
+  ASSIGN_OR_RETURN(const auto interval, ParseWatchInterval(flags.watch.value_or("")));
   LiveScreen screen;
-  for (uint64_t number = 1;; ++number) {
-    const int code = ShowTop(context, client, flags, &screen);
-    if (number == flags.count || (number == 1 && code != kExitDone) || std::ferror(stdout) != 0) {
-      return code;
-    }
-    std::this_thread::sleep_for(*interval);
-  }
+  return ShowRepeatedly(context, interval, flags.count,
+                        [&] { return ShowTop(context, client, flags, &screen); });
 }
 
 }  // namespace

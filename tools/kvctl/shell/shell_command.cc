@@ -118,7 +118,7 @@ Shell::Shell(Context& context, const CommandInfo& root,
 std::optional<int> Shell::RunLine(const std::string& line, int input) {
   auto words = line.find('\0') == std::string::npos ? WordsOfLine(line) : std::nullopt;
   if (!words) {
-    return context_.FailUsage("a quote of this line is not closed, or it is not text");
+    return context_.Report(UsageError("a quote of this line is not closed, or it is not text"));
   }
   if (words->empty()) {
     return kExitDone;
@@ -139,10 +139,8 @@ int Shell::Use(const std::vector<std::string>& words) {
                                   ? ApplySetting("keyspace", words[1], &options)
                                   : absl::InvalidArgumentError("it takes the name of a keyspace");
   if (!status.ok()) {
-    PrintError(context_.json(), {.command = "use",
-                                 .code = kExitUsage,
-                                 .reason = "usage",
-                                 .message = std::string(status.message())});
+    PrintError(context_.json(), "use",
+               {.code = kExitUsage, .reason = "usage", .message = std::string(status.message())});
     return kExitUsage;
   }
   variables_["KVCTL_KEYSPACE"] = options.keyspace;
@@ -157,7 +155,8 @@ int Shell::RunKvctl(std::vector<std::string> words, int input) {
   const auto child =
       ChildProcess::Start({.command = std::move(words), .environment = variables_, .input = input});
   if (!child.ok()) {
-    return context_.FailAs(kExitCannotRun, "cannot-run", std::string(child.status().message()));
+    return context_.Report(
+        CommandError(kExitCannotRun, "cannot-run", std::string(child.status().message())));
   }
   int status = 0;
   TEMP_FAILURE_RETRY(waitpid(child->pid(), &status, 0));
@@ -171,7 +170,8 @@ int Shell::RunScript() {
   std::optional<int> code = kExitDone;
   for (std::string line; code == kExitDone && ReadLine(std::cin, kLineBytesMax, &line);) {
     code = line.size() > kLineBytesMax
-               ? context_.FailUsage("a line is longer than 2 MiB; pass a large value as @FILE")
+               ? context_.Report(
+                     UsageError("a line is longer than 2 MiB; pass a large value as @FILE"))
                : RunLine(line.substr(0, line.size() - (line.ends_with('\r') ? 1 : 0)), nothing);
   }
   close(nothing);
@@ -273,10 +273,10 @@ int Shell::RunOnTerminal() {
 
 // Runs each line in a kvctl process of its own, so Ctrl-C ends only that line. Lines inherit the
 // global flags. Piped input stops at the first line that fails, with its exit code.
-int RunShell(Context& context) {
+absl::Status RunShell(Context& context) {
   const CommandInfo root = DescribeCommands(/*with_environment=*/true);
   Shell shell(context, root, context.options().typed_flags);
-  return isatty(STDIN_FILENO) != 0 ? shell.RunOnTerminal() : shell.RunScript();
+  return ExitWith(isatty(STDIN_FILENO) != 0 ? shell.RunOnTerminal() : shell.RunScript());
 }
 
 }  // namespace
