@@ -19,7 +19,8 @@ namespace {
 constexpr Duration kChangePollInterval = std::chrono::milliseconds(10);
 
 // An error counts too: the change was made, and the state has changed again since.
-bool LeavesNothing(const absl::StatusOr<std::optional<internal::v1::ClusterCommand>>& planned) {
+bool HasNothingToPropose(
+    const absl::StatusOr<std::optional<internal::v1::ClusterCommand>>& planned) {
   return !planned.ok() || !planned->has_value();
 }
 
@@ -142,7 +143,7 @@ void AdminChanges::AwaitVisible(const std::shared_ptr<AdminChange>& change) cons
   // Avoid ViewOfLeader: after a leader change or during shutdown it would report a committed change
   // as "not done".
   const View view = context_->view->Get();
-  if (change->is_visible ? change->is_visible(*view) : LeavesNothing(change->plan(*view))) {
+  if (change->is_visible ? change->is_visible(*view) : HasNothingToPropose(change->plan(*view))) {
     change->done(view->state(), true);
     return;
   }

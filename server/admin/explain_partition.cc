@@ -55,7 +55,7 @@ class Explainer {
       : state_(state),
         keyspace_(*place.keyspace),
         placement_(*place.placement),
-        standings_(state, observed),
+        conditions_(state, observed),
         capacities_(state, observed),
         nodes_(UndrainedNodes(state)),
         tree_(nodes_.nodes()),
@@ -104,52 +104,54 @@ class Explainer {
     return std::find(owners_.begin(), owners_.end(), node) != owners_.end();
   }
 
-  void Add(const kv::v1::Node& node, kv::v1::NodeExplanation* told) const {
+  void Add(const kv::v1::Node& node, kv::v1::NodeExplanation* explanation) const {
     const NodeId id(node.node_id());
     const kv::v1::ReplicaRef* const now = ReplicaOn(id, placement_.replicas());
     const kv::v1::ReplicaRef* const then =
         placement_.coming().empty() ? now : ReplicaOn(id, placement_.coming());
-    told->set_node_id(node.node_id());
-    told->set_zone(node.zone());
+    explanation->set_node_id(node.node_id());
+    explanation->set_zone(node.zone());
     if (now == nullptr && then == nullptr) {
-      told->set_role("none");
-      told->set_why(WhyNone(node));
+      explanation->set_role("none");
+      explanation->set_why(WhyNone(node));
     } else if (then == nullptr) {
-      told->set_role("leaves");
-      told->set_why(WasCancelled(placement_)
-                        ? "the move that brought it was cancelled" + Standing(*now)
-                        : OriginOf(*now) + "; an open move takes it away" + Standing(*now));
+      explanation->set_role("leaves");
+      explanation->set_why(WasCancelled(placement_)
+                               ? "the move that brought it was cancelled" + ConditionText(*now)
+                               : OriginOf(*now) + "; an open move takes it away" +
+                                     ConditionText(*now));
     } else if (now == nullptr) {
-      told->set_role("comes");
-      told->set_why((WasCancelled(placement_) ? "the move that took it away was cancelled"
-                                              : "an open move brings it") +
-                    Standing(*then) + ZoneNeighbours(id));
+      explanation->set_role("comes");
+      explanation->set_why((WasCancelled(placement_) ? "the move that took it away was cancelled"
+                                                     : "an open move brings it") +
+                           ConditionText(*then) + ZoneNeighbours(id));
     } else {
-      told->set_role("holds");
-      told->set_why(OriginOf(*now) + Standing(*now) + Fate(*now, *then) + ZoneNeighbours(id));
+      explanation->set_role("holds");
+      explanation->set_why(OriginOf(*now) + ConditionText(*now) + PlanText(*now, *then) +
+                           ZoneNeighbours(id));
     }
   }
 
-  [[nodiscard]] std::string Standing(const kv::v1::ReplicaRef& replica) const {
-    if (standings_.IsRemoved(replica)) {
+  [[nodiscard]] std::string ConditionText(const kv::v1::ReplicaRef& replica) const {
+    if (conditions_.IsRemoved(replica)) {
       return "; the node was removed";
     }
     return fmt::format(
         "{}{}{}{}",
-        standings_.ObservationOf(replica).replaced ? "; the node is being replaced"
-        : standings_.IsDrained(replica)            ? "; the node is drained"
-                                                   : "",
-        standings_.ObservationOf(replica).alive ? "" : "; the node does not answer",
-        standings_.ObservationOf(replica).disk.failed ? "; the node's store has failed" : "",
-        standings_.IsDamaged(replica) ? "; it is damaged" : "");
+        conditions_.ObservationOf(replica).replaced ? "; the node is being replaced"
+        : conditions_.IsDrained(replica)            ? "; the node is drained"
+                                                    : "",
+        conditions_.ObservationOf(replica).alive ? "" : "; the node does not answer",
+        conditions_.ObservationOf(replica).disk.failed ? "; the node's store has failed" : "",
+        conditions_.IsDamaged(replica) ? "; it is damaged" : "");
   }
 
-  [[nodiscard]] std::string Fate(const kv::v1::ReplicaRef& now,
-                                 const kv::v1::ReplicaRef& then) const {
+  [[nodiscard]] std::string PlanText(const kv::v1::ReplicaRef& now,
+                                     const kv::v1::ReplicaRef& then) const {
     if (now.incarnation() != then.incarnation()) {
       return "; it is being rebuilt";
     }
-    if (standings_.IsDrained(now)) {
+    if (conditions_.IsDrained(now)) {
       return "; it is to leave";
     }
     if (!WillOwn(NodeId(now.node_id()))) {
@@ -157,7 +159,7 @@ class Explainer {
                  ? "; it is surplus, and is to be dropped"
                  : "; it is to leave, for a better spread over zones";
     }
-    if (standings_.ObservationOf(now).alive) {
+    if (conditions_.ObservationOf(now).alive) {
       return "";
     }
     return state_.settings().replace_after_ms() == 0
@@ -187,7 +189,7 @@ class Explainer {
 
   [[nodiscard]] std::string WhyNone(const kv::v1::Node& node) const {
     const NodeId id(node.node_id());
-    const NodeObservation& observation = standings_.ObservationOf(id);
+    const NodeObservation& observation = conditions_.ObservationOf(id);
     if (node.drained()) {
       return "it is drained, and gets no replicas";
     }
@@ -208,12 +210,12 @@ class Explainer {
     }
     const NodeIndex index = *nodes_.IndexOf(id);
     return fmt::format("{}{}; it has {} replicas of the keyspace, its bounds are {} to {}",
-                       observation.alive ? "" : "it does not answer; ", ByZones(index),
+                       observation.alive ? "" : "it does not answer; ", ZoneSpreadText(index),
                        loads_[index], bounds_[index].least, bounds_[index].most);
   }
 
   // Says how the zone spread would change if the candidate replaced each owner.
-  [[nodiscard]] std::string ByZones(NodeIndex candidate) const {
+  [[nodiscard]] std::string ZoneSpreadText(NodeIndex candidate) const {
     ZoneUse use(tree_);
     std::vector<NodeIndex> staying;
     for (const NodeId owner : owners_) {
@@ -249,7 +251,7 @@ class Explainer {
 
   [[nodiscard]] std::string OutlookWith(const std::string& blocked) const {
     if (!placement_.coming().empty()) {
-      const std::string why = WhyMoveCannotEnd(&keyspace_, placement_, standings_);
+      const std::string why = WhyMoveCannotEnd(&keyspace_, placement_, conditions_);
       return why.empty() ? "a move is under way" : "its open move cannot end: " + why;
     }
     if (next_.begin) {
@@ -265,7 +267,7 @@ class Explainer {
     }
     const auto& replicas = placement_.replicas();
     if (std::any_of(replicas.begin(), replicas.end(), [this](const kv::v1::ReplicaRef& replica) {
-          return standings_.IsDamaged(replica);
+          return conditions_.IsDamaged(replica);
         })) {
       return "a damaged replica is to be rebuilt";
     }
@@ -277,7 +279,7 @@ class Explainer {
   const internal::v1::ClusterState& state_;
   const kv::v1::Keyspace& keyspace_;
   const kv::v1::PartitionPlacement& placement_;
-  const NodeConditions standings_;
+  const NodeConditions conditions_;
   const DiskCapacities capacities_;
   const NodeList nodes_;
   const ZoneTree tree_;

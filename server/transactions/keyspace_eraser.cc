@@ -17,7 +17,7 @@ constexpr Duration kEarlyPurgeInterval = std::chrono::seconds(1);
 // Lets the disks report the space that one purge has freed, before the next is considered.
 constexpr Duration kEarlyPurgePause = std::chrono::seconds(15);
 // A silent node gets `replace_after` to come back, or this if that is never.
-constexpr Duration kSilenceAwaited = std::chrono::minutes(5);
+constexpr Duration kSilentNodeWait = std::chrono::minutes(5);
 
 }  // namespace
 
@@ -95,7 +95,7 @@ void KeyspaceEraser::PurgeUnneeded(const ClusterView& view) {
       command.mutable_erase_keyspaces()->add_keyspace_ids(keyspace.keyspace_id());
     }
   }
-  if (const uint64_t in_the_way = NextInTheWay(view); in_the_way != 0) {
+  if (const uint64_t in_the_way = NextToPurgeEarly(view); in_the_way != 0) {
     command.mutable_erase_keyspaces()->add_keyspace_ids(in_the_way);
   }
   if (command.has_erase_keyspaces()) {
@@ -104,7 +104,7 @@ void KeyspaceEraser::PurgeUnneeded(const ClusterView& view) {
   }
 }
 
-uint64_t KeyspaceEraser::NextInTheWay(const ClusterView& view) {
+uint64_t KeyspaceEraser::NextToPurgeEarly(const ClusterView& view) {
   const MonotonicTime now = parts_.clock->Now();
   const auto report = membership_->LatestReport();
   if (now < next_early_purge_ || report == nullptr) {
@@ -123,7 +123,7 @@ uint64_t KeyspaceEraser::NextInTheWay(const ClusterView& view) {
     const uint64_t after_ms = view.state().settings().replace_after_ms();
     const MonotonicTime since = awaited && awaited->first == id ? awaited->second : now;
     awaited_ = {id, since};
-    if (now - since < (after_ms == 0 ? kSilenceAwaited : std::chrono::milliseconds(after_ms))) {
+    if (now - since < (after_ms == 0 ? kSilentNodeWait : std::chrono::milliseconds(after_ms))) {
       return 0;
     }
   }
@@ -143,9 +143,9 @@ Coroutine<> KeyspaceEraser::Erase(uint64_t keyspace_id, Job* job) {
 
 Coroutine<> KeyspaceEraser::Close(GroupId group, Job* job) {
   const internal::v1::AttemptId none;
-  const auto closed =
-      co_await parts_.partition_client->Tell(group, internal::v1::TransactionCommand::KIND_CLOSE,
-                                             none, parts_.clock->Now() + PartitionClient::kTimeout);
+  const auto closed = co_await parts_.partition_client->SendStep(
+      group, internal::v1::TransactionCommand::KIND_CLOSE, none,
+      parts_.clock->Now() + PartitionClient::kTimeout);
   if (closed.ok() && !HasCommitRecord(*closed)) {
     job->open.erase(group);
     co_return absl::OkStatus();

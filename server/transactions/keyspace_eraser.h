@@ -48,7 +48,7 @@ class KeyspaceEraser {
 
   void PurgeUnneeded(const ClusterView& view);
   // Returns the id of a kept keyspace that is in the way, or 0.
-  [[nodiscard]] uint64_t NextInTheWay(const ClusterView& view);
+  [[nodiscard]] uint64_t NextToPurgeEarly(const ClusterView& view);
   Coroutine<> Erase(uint64_t keyspace_id, Job* job);
   Coroutine<> Close(GroupId group, Job* job);
 

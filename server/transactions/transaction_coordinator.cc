@@ -352,7 +352,7 @@ Coroutine<> TransactionCoordinator::Resolve(Call* call, internal::v1::AttemptId 
                                             const TransactionPlan::Part* part,
                                             AppliedResult* result) {
   for (int round = 0;; ++round) {
-    const auto resolved = co_await parts_.partition_client->Tell(
+    const auto resolved = co_await parts_.partition_client->SendStep(
         part->group, TransactionCommand::KIND_RESOLVE, attempt, call->deadline);
     if (resolved.ok()) {
       for (const internal::v1::BatchStep& step : part->batch.steps()) {

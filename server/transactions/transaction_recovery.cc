@@ -88,9 +88,9 @@ Coroutine<> TransactionRecovery::Finish(GroupId group, TransactionCommand record
         }));
   } else {
     CO_ASSIGN(const internal::v1::AppliedResult primary,
-              parts_.partition_client->Tell(GroupId(record.attempt().primary_group()),
-                                            TransactionCommand::KIND_INQUIRE, record.attempt(),
-                                            parts_.clock->Now() + PartitionClient::kTimeout));
+              parts_.partition_client->SendStep(GroupId(record.attempt().primary_group()),
+                                                TransactionCommand::KIND_INQUIRE, record.attempt(),
+                                                parts_.clock->Now() + PartitionClient::kTimeout));
     end = HasCommitRecord(primary) ? TransactionCommand::KIND_RESOLVE : end;
   }
   co_return co_await parts_.partition_client->Finish(group, end, record.attempt());

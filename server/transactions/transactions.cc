@@ -12,7 +12,7 @@ using internal::v1::ForwardedResponse;
 
 constexpr Duration kTransactionPollInterval = std::chrono::milliseconds(250);
 // A leader repeats its report at each poll.
-constexpr Duration kStuckReportLasts = std::chrono::seconds(2);
+constexpr Duration kStuckReportLifetime = std::chrono::seconds(2);
 
 }  // namespace
 
@@ -35,7 +35,7 @@ void Transactions::Poll() {
     eraser_.Poll();
   }
   std::erase_if(reports_,
-                [now](const auto& each) { return now - each.second.heard > kStuckReportLasts; });
+                [now](const auto& each) { return now - each.second.heard > kStuckReportLifetime; });
 }
 
 void Transactions::Serve(const ForwardedRequest& request, MonotonicTime deadline,

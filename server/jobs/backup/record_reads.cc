@@ -27,7 +27,7 @@ constexpr uint64_t kOwnerPageKeysMax = 8192;
 constexpr Duration kOwnerPageTime = std::chrono::milliseconds(500);
 
 // Returns N - W + 1, for the lowest W that a write may have had.
-kv::v1::QuorumSize OwnersThatMeetAllWrites(const kv::v1::Keyspace& keyspace) {
+kv::v1::QuorumSize OverlappingReadQuorum(const kv::v1::Keyspace& keyspace) {
   const uint32_t replicas = keyspace.policy().replicas();
   const kv::v1::KeyspacePolicy& before =
       keyspace.has_change() ? keyspace.change().from() : keyspace.policy();
@@ -65,7 +65,7 @@ Coroutine<RecordPage> RecordReads::Read(SharedView view, GroupPlace place,
     co_return co_await ReadReplicas(place, ReplicaRequestOf(request), deadline);
   }
   QuorumPartition partition = QuorumPartitionIn(*view, *place.keyspace, *place.placement,
-                                                OwnersThatMeetAllWrites(*place.keyspace));
+                                                OverlappingReadQuorum(*place.keyspace));
   partition.sloppy = false;
   co_return co_await ReadOwners(std::move(partition), std::move(request), deadline);
 }
@@ -83,17 +83,17 @@ Coroutine<RecordPage> RecordReads::ReadReplicas(GroupPlace place, ReplicaRecords
   std::rotate(replicas.begin(),
               std::ranges::find(replicas, first.value(), &kv::v1::ReplicaRef::node_id),
               replicas.end());
-  ForwardedRequest passed;
-  *passed.mutable_records() = request;
-  passed.mutable_records()->set_era(EraOf(*place.keyspace, *place.placement));
-  passed.mutable_records()->set_needs_load(NeedsLoad(*place.keyspace, *place.placement));
+  ForwardedRequest forwarded;
+  *forwarded.mutable_records() = request;
+  forwarded.mutable_records()->set_era(EraOf(*place.keyspace, *place.placement));
+  forwarded.mutable_records()->set_needs_load(NeedsLoad(*place.keyspace, *place.placement));
   std::string why;
   size_t gaps = 0;
   bool lacks_history = false;
   for (const kv::v1::ReplicaRef& replica : replicas) {
-    passed.mutable_records()->set_replica(replica.incarnation());
+    forwarded.mutable_records()->set_replica(replica.incarnation());
     auto answer =
-        co_await parts_.partition_client->Ask(NodeId(replica.node_id()), passed, deadline);
+        co_await parts_.partition_client->Ask(NodeId(replica.node_id()), forwarded, deadline);
     if (answer.ok()) {
       co_return std::move(*answer->mutable_records());
     }
@@ -157,7 +157,7 @@ void RecordReads::Serve(const ForwardedRequest& request, MonotonicTime /*deadlin
   }
   const bool for_copy = request.records().for_copy();
   std::atomic<size_t>* const reading = for_copy ? &copy_reads_ : &backup_reads_;
-  if (reading->fetch_add(1) >= (for_copy ? kCopyReadsMax : kReadingMax)) {
+  if (reading->fetch_add(1) >= (for_copy ? kCopyReadsMax : kBackupReadsMax)) {
     --*reading;
     done(MakeError(kv::v1::REASON_QUEUE_FULL, kv::v1::OUTCOME_NOT_DONE,
                    "it is busy with other backups or copies"));

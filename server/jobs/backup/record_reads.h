@@ -43,7 +43,7 @@ class RecordReads final : public NodeRequestServer {
 
  private:
   // Leaves most readers to gets, and limits the memory of pages.
-  static constexpr size_t kReadingMax = 8;
+  static constexpr size_t kBackupReadsMax = 8;
 
   Coroutine<kv::v1::RecordPage> ReadOwners(QuorumPartition partition,
                                            kv::v1::ReadRecordsRequest request,

@@ -33,11 +33,11 @@ void RetentionTimers::Poll(const ClusterView& view) {
     }
   }
   if (!due.empty() && scope_.empty() && meta_->IsLedHere()) {
-    scope_.Spawn(Propose(std::move(due)));
+    scope_.Spawn(ProposeAll(std::move(due)));
   }
 }
 
-Coroutine<> RetentionTimers::Propose(std::vector<internal::v1::ClusterCommand> commands) {
+Coroutine<> RetentionTimers::ProposeAll(std::vector<internal::v1::ClusterCommand> commands) {
   for (internal::v1::ClusterCommand& command : commands) {
     CO_TRY(partition_client_->Propose(std::move(command)));
   }

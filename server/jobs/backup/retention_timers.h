@@ -31,7 +31,7 @@ class RetentionTimers {
     MonotonicTime since;  // when this node first saw that value
   };
 
-  Coroutine<> Propose(std::vector<internal::v1::ClusterCommand> commands);
+  Coroutine<> ProposeAll(std::vector<internal::v1::ClusterCommand> commands);
 
   const Clock* const clock_;
   const MetaClient* const meta_;

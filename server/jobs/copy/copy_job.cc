@@ -23,14 +23,14 @@ using std::chrono::milliseconds;
 using std::chrono::seconds;
 
 constexpr size_t kCopyStepsAtOnceMax = 1024;
-constexpr Duration kStepRepeatsFor = seconds(2);
+constexpr Duration kStepRetryTime = seconds(2);
 // A fence is given up after this, and a little more for each group.
 constexpr Duration kFenceTime = seconds(2);
 constexpr Duration kFenceTimeOfGroup = milliseconds(2);
 // A pass that takes no longer leaves little to copy behind the fence.
 constexpr Duration kShortPass = milliseconds(100);
 constexpr Duration kCopyStuckAfter = seconds(30);
-constexpr const char* kAlteredFirst =
+constexpr const char* kAwaitingPolicy =
     "all nodes must first confirm on_partition = strict and durability = fsync";
 constexpr const char* kCopyingKeys = "its keys are being copied";
 constexpr Backoff kRoundBackoff{milliseconds(10), seconds(1)};
@@ -105,7 +105,7 @@ Coroutine<> CopyJob::Run() {
   }
 }
 
-absl::StatusOr<CopyJob::Sides> CopyJob::Now() const {
+absl::StatusOr<CopyJob::Sides> CopyJob::CurrentKeyspaces() const {
   Sides sides{.view = parts_.view->Get()};
   sides.source = FindKeyspaceById(sides.view->state(), keyspace_id_);
   if (sides.source == nullptr || sides.source->copy().round() != round_) {
@@ -116,8 +116,8 @@ absl::StatusOr<CopyJob::Sides> CopyJob::Now() const {
   return sides;
 }
 
-absl::StatusOr<CopyJob::Sides> CopyJob::WhileTargetIsGood() const {
-  auto sides = Now();
+absl::StatusOr<CopyJob::Sides> CopyJob::CurrentKeyspacesUnlessGap() const {
+  auto sides = CurrentKeyspaces();
   if (sides.ok() && !may_be_open_ &&
       MustCopyAgain(sides->view->state(), *sides->source, *sides->target)) {
     return MakeError(kv::v1::REASON_CHANGES_GONE, kv::v1::OUTCOME_NOT_DONE,
@@ -135,44 +135,44 @@ Coroutine<> CopyJob::Attempt() {
   }
   round_ = keyspace->copy().round();
   if (keyspace->copy().cut_over()) {
-    CO_TRY(TellUntilDone(CopyCommand::KIND_OPEN));
-    co_return co_await Propose(CopyStep::KIND_END);
+    CO_TRY(SendUntilAnswered(CopyCommand::KIND_OPEN));
+    co_return co_await ProposeStep(CopyStep::KIND_END);
   }
-  CO_TRY(Propose(CopyStep::KIND_NEW_ROUND));
+  CO_TRY(ProposeStep(CopyStep::KIND_NEW_ROUND));
   if (may_be_open_) {
-    CO_ASSIGN(const Answers targets, TellUntilDone(CopyCommand::KIND_INQUIRE));
+    CO_ASSIGN(const Answers targets, SendUntilAnswered(CopyCommand::KIND_INQUIRE));
     if (AnyIsOpen(targets)) {
-      co_return co_await Propose(CopyStep::KIND_CUT_OVER);
+      co_return co_await ProposeStep(CopyStep::KIND_CUT_OVER);
     }
     may_be_open_ = false;
   }
-  CO_TRY(TellUntilDone(CopyCommand::KIND_LIFT));
+  CO_TRY(SendUntilAnswered(CopyCommand::KIND_LIFT));
   if (target_id_ == 0) {
-    co_return co_await Propose(CopyStep::KIND_END);
+    co_return co_await ProposeStep(CopyStep::KIND_END);
   }
   if (has_gap_) {
-    co_return co_await BeginAgain();
+    co_return co_await Restart();
   }
   co_return co_await CopyAndCutOver();
 }
 
 Coroutine<> CopyJob::CopyAndCutOver() {
-  CO_ASSIGN(const Answers targets, TellUntilDone(CopyCommand::KIND_INQUIRE));
-  auto sides = Now();
+  CO_ASSIGN(const Answers targets, SendUntilAnswered(CopyCommand::KIND_INQUIRE));
+  auto sides = CurrentKeyspaces();
   if (sides.ok()) {
     StartStreams(*sides, targets);
   }
   absl::Status settled = absl::UnknownError("");
   while (sides.ok() && !settled.ok()) {
     CO_TRY(CatchUp());
-    if (sides = Now(); sides.ok()) {
+    if (sides = CurrentKeyspaces(); sides.ok()) {
       // One partition that is down or locked must pause no other.
       CopyCommand settle;
       settle.set_kind(CopyCommand::KIND_SETTLE);
       Answers answers;
-      settled = co_await TellAll(MembersOf(*sides->view, *sides->source, 0, kPartitionsMax), settle,
-                                 parts_.clock->Now() + FenceTimeOf(*sides->source, *sides->target),
-                                 &answers);
+      settled = co_await SendToAll(
+          MembersOf(*sides->view, *sides->source, 0, kPartitionsMax), settle,
+          parts_.clock->Now() + FenceTimeOf(*sides->source, *sides->target), &answers);
       NoteFence(settled);
     }
   }
@@ -182,7 +182,7 @@ Coroutine<> CopyJob::CopyAndCutOver() {
   const MonotonicTime fenced_at = parts_.clock->Now();
   absl::Status status = co_await FenceAndLoad(*sides);
   if (status.ok()) {
-    status = co_await Propose(CopyStepOf(CopyStep::KIND_CUT_OVER, *sides->source));
+    status = co_await ProposeAndAwait(CopyStepOf(CopyStep::KIND_CUT_OVER, *sides->source));
   }
   NoteFence(status);
   LogInfo("copy/fenced", {{"keyspace", sides->source->name()},
@@ -200,14 +200,14 @@ void CopyJob::NoteFence(const absl::Status& status) {
 
 Coroutine<> CopyJob::CatchUp() {
   for (Duration before = Duration::max();;) {
-    const auto sides = WhileTargetIsGood();
+    const auto sides = CurrentKeyspacesUnlessGap();
     if (!sides.ok()) {
       co_return sides.status();
     }
     const MonotonicTime began = parts_.clock->Now();
-    absl::Status status = absl::UnavailableError(kAlteredFirst);
+    absl::Status status = absl::UnavailableError(kAwaitingPolicy);
     if (!sides->source->has_change()) {
-      waits_for_ = waits_for_.empty() || waits_for_ == kAlteredFirst ? kCopyingKeys : waits_for_;
+      waits_for_ = waits_for_.empty() || waits_for_ == kAwaitingPolicy ? kCopyingKeys : waits_for_;
       status = co_await Pass(*sides, /*fences=*/nullptr, began + kCopyStepTimeout);
     }
     if (!status.ok()) {
@@ -245,14 +245,14 @@ Coroutine<> CopyJob::FenceAndLoad(Sides sides) {
   fence.set_kind(CopyCommand::KIND_FENCE);
   fence.set_request_bytes_max(CarriedBytesMax(*sides.source, *sides.target));
   Answers fences;
-  CO_TRY(
-      TellAll(MembersOf(*sides.view, *sides.source, 0, kPartitionsMax), fence, deadline, &fences));
+  CO_TRY(SendToAll(MembersOf(*sides.view, *sides.source, 0, kPartitionsMax), fence, deadline,
+                   &fences));
   co_return co_await Pass(sides, &fences, deadline);
 }
 
-Coroutine<> CopyJob::BeginAgain() {
+Coroutine<> CopyJob::Restart() {
   while (true) {
-    const auto sides = Now();
+    const auto sides = CurrentKeyspaces();
     const auto report = parts_.membership->LatestReport();
     if (!sides.ok() || report == nullptr) {
       co_return sides.ok() ? absl::UnavailableError("the meta group has a new leader")
@@ -262,26 +262,26 @@ Coroutine<> CopyJob::BeginAgain() {
                             *sides->source, sides->source->copy().to());
     if (command.ok()) {
       LogWarning("copy/begins_again", {{"keyspace", sides->source->name()}, {"why", waits_for_}});
-      co_return co_await Propose(*std::move(command));
+      co_return co_await ProposeAndAwait(*std::move(command));
     }
     CO_TRY(AfterFailure(absl::UnavailableError("the copy must begin again, but " +
                                                std::string(command.status().message()))));
   }
 }
 
-Coroutine<> CopyJob::Propose(CopyStep::Kind kind) {
-  const auto sides = Now();
+Coroutine<> CopyJob::ProposeStep(CopyStep::Kind kind) {
+  const auto sides = CurrentKeyspaces();
   if (!sides.ok()) {
     co_return sides.status();
   }
   internal::v1::ClusterCommand command = CopyStepOf(kind, *sides->source);
   command.mutable_copy_step()->set_was_lost(may_be_open_);
-  co_return co_await Propose(std::move(command));
+  co_return co_await ProposeAndAwait(std::move(command));
 }
 
-Coroutine<> CopyJob::Propose(internal::v1::ClusterCommand command) {
+Coroutine<> CopyJob::ProposeAndAwait(internal::v1::ClusterCommand command) {
   CO_TRY(parts_.partition_client->Propose(std::move(command), kFenceTime));
-  for (int polls = 0; Now().ok(); ++polls) {
+  for (int polls = 0; CurrentKeyspaces().ok(); ++polls) {
     co_await SleepUntil(parts_.clock->Now() + kViewPollBackoff.Delay(polls / 8));
   }
   ++round_;
@@ -320,40 +320,40 @@ std::vector<CopyJob::Member> CopyJob::MembersOf(const ClusterView& view,
   return members;
 }
 
-Coroutine<CopyJob::Answers> CopyJob::TellUntilDone(CopyCommand::Kind kind) {
+Coroutine<CopyJob::Answers> CopyJob::SendUntilAnswered(CopyCommand::Kind kind) {
   CopyCommand step;
   step.set_kind(kind);
   const bool inquires = kind == CopyCommand::KIND_INQUIRE;
   for (Answers answers;;) {
-    const auto sides = inquires ? WhileTargetIsGood() : Now();
+    const auto sides = inquires ? CurrentKeyspacesUnlessGap() : CurrentKeyspaces();
     if (!sides.ok()) {
       co_return sides.status();
     }
     const kv::v1::Keyspace& keyspace = inquires ? *sides->target : *sides->source;
-    const absl::Status told =
-        co_await TellAll(MembersOf(*sides->view, keyspace, 0, kPartitionsMax), step,
-                         parts_.clock->Now() + kCopyStepTimeout, &answers);
-    if (told.ok() || (inquires && AnyIsOpen(answers))) {
+    const absl::Status sent =
+        co_await SendToAll(MembersOf(*sides->view, keyspace, 0, kPartitionsMax), step,
+                           parts_.clock->Now() + kCopyStepTimeout, &answers);
+    if (sent.ok() || (inquires && AnyIsOpen(answers))) {
       co_return answers;
     }
-    CO_TRY(AfterFailure(told));
+    CO_TRY(AfterFailure(sent));
   }
 }
 
-Coroutine<> CopyJob::TellAll(std::vector<Member> members, CopyCommand step, MonotonicTime deadline,
-                             Answers* answers) {
+Coroutine<> CopyJob::SendToAll(std::vector<Member> members, CopyCommand step,
+                               MonotonicTime deadline, Answers* answers) {
   step.set_round(round_);
   std::erase_if(members, [answers](const Member& each) { return answers->contains(each.group); });
   absl::Status error;
   CO_TRY(ForEachIndex(members.size(), kCopyStepsAtOnceMax, [&](size_t i) {
-    return Tell(members[i], &step, deadline, answers, &error);
+    return SendToMember(members[i], &step, deadline, answers, &error);
   }));
   co_return error;
 }
 
-Coroutine<> CopyJob::Tell(Member member, const CopyCommand* step, MonotonicTime deadline,
-                          Answers* answers, absl::Status* error) {
-  const MonotonicTime until = std::min(deadline, parts_.clock->Now() + kStepRepeatsFor);
+Coroutine<> CopyJob::SendToMember(Member member, const CopyCommand* step, MonotonicTime deadline,
+                                  Answers* answers, absl::Status* error) {
+  const MonotonicTime until = std::min(deadline, parts_.clock->Now() + kStepRetryTime);
   for (int failures = 0;; ++failures) {
     internal::v1::Command command;
     *command.mutable_copy() = *step;

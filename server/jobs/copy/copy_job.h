@@ -77,25 +77,25 @@ class CopyJob {
   Coroutine<> FenceAndLoad(Sides sides);
   // After a failure, delays the next fence.
   void NoteFence(const absl::Status& status);
-  Coroutine<> BeginAgain();
+  Coroutine<> Restart();
   // Fails with STALE_EPOCH once this job's round is over.
-  [[nodiscard]] absl::StatusOr<Sides> Now() const;
+  [[nodiscard]] absl::StatusOr<Sides> CurrentKeyspaces() const;
   // Also fails, with CHANGES_GONE, if the copy must begin again.
-  [[nodiscard]] absl::StatusOr<Sides> WhileTargetIsGood() const;
+  [[nodiscard]] absl::StatusOr<Sides> CurrentKeyspacesUnlessGap() const;
   // Returns once this node's view has the step.
-  Coroutine<> Propose(internal::v1::ClusterCommand command);
-  Coroutine<> Propose(internal::v1::CopyStep::Kind kind);
+  Coroutine<> ProposeAndAwait(internal::v1::ClusterCommand command);
+  Coroutine<> ProposeStep(internal::v1::CopyStep::Kind kind);
   // Records the error and pauses, or returns it if it ends the round.
   Coroutine<> AfterFailure(absl::Status error);
 
   // Sends the step until all members of the source or the target have answered, or an inquiry has
   // found one that is open.
-  Coroutine<Answers> TellUntilDone(CopyCommand::Kind kind);
+  Coroutine<Answers> SendUntilAnswered(CopyCommand::Kind kind);
   // Sends the step to those that are not in `answers` yet, whether or not some fail.
-  Coroutine<> TellAll(std::vector<Member> members, CopyCommand step, MonotonicTime deadline,
-                      Answers* answers);
-  Coroutine<> Tell(Member member, const CopyCommand* step, MonotonicTime deadline, Answers* answers,
-                   absl::Status* error);
+  Coroutine<> SendToAll(std::vector<Member> members, CopyCommand step, MonotonicTime deadline,
+                        Answers* answers);
+  Coroutine<> SendToMember(Member member, const CopyCommand* step, MonotonicTime deadline,
+                           Answers* answers, absl::Status* error);
   [[nodiscard]] static std::vector<Member> MembersOf(const ClusterView& view,
                                                      const kv::v1::Keyspace& keyspace,
                                                      uint32_t first, uint32_t count);

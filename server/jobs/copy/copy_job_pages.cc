@@ -139,10 +139,10 @@ Coroutine<> CopyJob::CopyPage(Sides sides, Stream* stream, const Answers* fences
     *load.mutable_requests() = RequestsToCarry(sides, partition, *fences);
   }
   const TargetRange range = TargetsOf(partition, source, target);
-  const bool has_news =
+  const bool has_progress =
       is_last || !page.records().empty() ||
       !google::protobuf::util::MessageDifferencer::Equals(stream->loaded, stream->reader.cursor());
-  std::vector<CopyCommand> loads(has_news ? range.count : 0, load);
+  std::vector<CopyCommand> loads(has_progress ? range.count : 0, load);
   const size_t bytes = page.ByteSizeLong();
   stream->trickles = stream->reader.cursor().keys_done() && bytes < kTrickleBytes;
   // The changes are not slowed down, or a copy might never catch up with the writes.
@@ -156,8 +156,8 @@ Coroutine<> CopyJob::CopyPage(Sides sides, Stream* stream, const Answers* fences
   }
   Answers answers;
   CO_TRY(ForEachIndex(loads.size(), range.count, [&](size_t i) {
-    return TellAll(MembersOf(*sides.view, target, range.first + static_cast<uint32_t>(i), 1),
-                   std::move(loads[i]), deadline, &answers);
+    return SendToAll(MembersOf(*sides.view, target, range.first + static_cast<uint32_t>(i), 1),
+                     std::move(loads[i]), deadline, &answers);
   }));
   if (!stream->loaded.keys_done()) {
     loaded_bytes_ += bytes;

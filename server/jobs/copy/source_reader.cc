@@ -187,10 +187,10 @@ Coroutine<> SourceReader::AskOwner(QuorumPartition::Owner owner, ReplicaRecordsR
   if (const auto known = stamps.find(owner.replica.value()); known != stamps.end()) {
     request.mutable_cursor()->set_stamp(known->second);
   }
-  internal::v1::ForwardedRequest passed;
-  *passed.mutable_records() = std::move(request);
+  internal::v1::ForwardedRequest forwarded;
+  *forwarded.mutable_records() = std::move(request);
   CO_ASSIGN(internal::v1::ForwardedResponse answer,
-            parts_.partition_client->Ask(owner.node, std::move(passed), query.deadline));
+            parts_.partition_client->Ask(owner.node, std::move(forwarded), query.deadline));
   page->Swap(answer.mutable_records());
   co_return absl::OkStatus();
 }

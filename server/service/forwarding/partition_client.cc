@@ -74,9 +74,9 @@ Coroutine<internal::v1::ForwardedResponse> PartitionClient::Ask(
   co_return answer;
 }
 
-Coroutine<AppliedResult> PartitionClient::Tell(GroupId group, TransactionKind kind,
-                                               internal::v1::AttemptId attempt,
-                                               MonotonicTime deadline) {
+Coroutine<AppliedResult> PartitionClient::SendStep(GroupId group, TransactionKind kind,
+                                                   internal::v1::AttemptId attempt,
+                                                   MonotonicTime deadline) {
   // A group with a higher id may be one that this node has not heard of yet.
   if (const auto view = view_->Get(); view->group(group.value()).keyspace == nullptr &&
                                       group.value() < view->state().next_group_id()) {
@@ -87,7 +87,7 @@ Coroutine<AppliedResult> PartitionClient::Tell(GroupId group, TransactionKind ki
 
 Coroutine<> PartitionClient::Finish(GroupId group, TransactionKind kind,
                                     internal::v1::AttemptId attempt) {
-  CO_TRY(Tell(group, kind, std::move(attempt), clock_->Now() + kTimeout));
+  CO_TRY(SendStep(group, kind, std::move(attempt), clock_->Now() + kTimeout));
   co_return absl::OkStatus();
 }
 

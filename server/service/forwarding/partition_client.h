@@ -58,11 +58,11 @@ class PartitionClient {
                                                  internal::v1::ForwardedRequest request,
                                                  MonotonicTime deadline) const;
   // Sends a transaction step that has no batch. The result is empty if the keyspace was erased.
-  Coroutine<internal::v1::AppliedResult> Tell(GroupId group, TransactionKind kind,
-                                              internal::v1::AttemptId attempt,
-                                              MonotonicTime deadline);
+  Coroutine<internal::v1::AppliedResult> SendStep(GroupId group, TransactionKind kind,
+                                                  internal::v1::AttemptId attempt,
+                                                  MonotonicTime deadline);
 
-  // Like Tell, with kTimeout and without a result.
+  // Like SendStep, with kTimeout and without a result.
   Coroutine<> Finish(GroupId group, TransactionKind kind, internal::v1::AttemptId attempt);
   // Proposes a change of the cluster state once. Only the meta leader can.
   Coroutine<> Propose(internal::v1::ClusterCommand command, Duration timeout = kTimeout) const;
