@@ -32,28 +32,25 @@ absl::Status ShowCertificates(Context& context, const std::string& path, const s
   if (!certificates.ok()) {
     return InFile(path, certificates.status());
   }
-  Table table({"file", "kind", "name", "issuer", "hosts", "valid until", "valid"});
-  auto rows = Json::array();
+  Rows rows({"file", "kind", "name", "issuer", "hosts", "valid until", "valid"});
   for (const Certificate& each : *certificates) {
     const char* const holder = CheckNamedNode(each).ok() ? "node" : "user";
     const char* const kind = each.is_authority() ? "authority" : holder;
     const bool valid = each.CheckTime(WallSecondsOf(KernelClock())).ok();
-    table.Add({path, kind, each.name(), each.issuer(),
-               fmt::format("{}", fmt::join(each.hosts(), ",")), DateText(each.valid_until()),
-               valid ? "yes" : "no"});
-    rows.push_back({{"kind", kind},
-                    {"name", each.name()},
-                    {"issuer", each.issuer()},
-                    {"hosts", each.hosts()},
-                    {"valid_from", DateText(each.valid_from())},
-                    {"valid_until", DateText(each.valid_until())},
-                    {"valid", valid}});
+    rows.Add({{"kind", kind},
+              {"name", each.name()},
+              {"issuer", each.issuer()},
+              {"hosts", each.hosts(), "hosts", fmt::format("{}", fmt::join(each.hosts(), ","))},
+              {"valid_from", DateText(each.valid_from())},
+              {"valid_until", DateText(each.valid_until()), "valid until"},
+              {"valid", valid},
+              TableOnly("file", path)});
   }
-  Json json = {{"file", path}, {"certificates", std::move(rows)}};
+  Json json = {{"file", path}, {"certificates", rows.json()}};
   if (!key.empty()) {
     json["key_file"] = key;
   }
-  context.Print(table, json, "certificates");
+  context.Print(rows.table(), json, "certificates");
   return absl::OkStatus();
 }
 

@@ -70,9 +70,12 @@ absl::Status RunClusterSet(Context& context, client::Client* client, const Setti
   RETURN_IF_ERROR(CheckMetaCall(context, result));
   const client::ClusterSettings settings = client::SettingsOf(result.response.settings());
   const bool changed = result.response.changed() && !flags.dry_run;
-  Table table({"settings", "changed"});
-  table.Add({SettingsText(settings), changed ? "yes" : flags.dry_run ? "no (dry run)" : "no"});
-  context.Print(table, {{"settings", SettingsJson(settings)}, {"changed", changed}});
+  context.PrintRow({"settings", "changed"},
+                   {{"settings", SettingsJson(settings), "settings", SettingsText(settings)},
+                    {"changed", changed, "changed",
+                     changed         ? "yes"
+                     : flags.dry_run ? "no (dry run)"
+                                     : "no"}});
   return absl::OkStatus();
 }
 
@@ -89,20 +92,19 @@ std::string ProgressText(const kv::v1::GetBalanceResponse& balance) {
 
 void PrintBalance(Context& context, const kv::v1::GetBalanceResponse& balance,
                   const client::ClusterState& state) {
-  Table table({"node", "replicas", "replica bounds", "leaders", "leader bounds"});
-  Json nodes = Json::array();
+  Rows rows({"node", "replicas", "replica bounds", "leaders", "leader bounds"});
   for (const kv::v1::NodeLoad& load : balance.nodes()) {
-    table.Add({fmt::to_string(load.node_id()), fmt::to_string(load.replicas()),
-               fmt::format("{} to {}", load.replicas_min(), load.replicas_max()),
-               fmt::to_string(load.leaders()),
-               fmt::format("{} to {}", load.leaders_min(), load.leaders_max())});
-    nodes.push_back({{"id", load.node_id()},
-                     {"replicas", load.replicas()},
-                     {"replicas_min", load.replicas_min()},
-                     {"replicas_max", load.replicas_max()},
-                     {"leaders", load.leaders()},
-                     {"leaders_min", load.leaders_min()},
-                     {"leaders_max", load.leaders_max()}});
+    rows.Add({{"id", load.node_id(), "node"},
+              {"replicas", load.replicas()},
+              {"replicas_min", load.replicas_min()},
+              {"replicas_max", load.replicas_max()},
+              {"leaders", load.leaders()},
+              {"leaders_min", load.leaders_min()},
+              {"leaders_max", load.leaders_max()},
+              TableOnly("replica bounds",
+                        fmt::format("{} to {}", load.replicas_min(), load.replicas_max())),
+              TableOnly("leader bounds",
+                        fmt::format("{} to {}", load.leaders_min(), load.leaders_max()))});
   }
   std::vector<std::string> pinned;
   for (const client::KeyspaceInfo& keyspace : state.keyspaces) {
@@ -113,13 +115,13 @@ void PrintBalance(Context& context, const kv::v1::GetBalanceResponse& balance,
     }
   }
   const client::ClusterSettings settings = client::SettingsOf(balance.settings());
-  context.Print(table, {{"settings", SettingsJson(settings)},
-                        {"nodes", std::move(nodes)},
-                        {"moves_left", balance.moves_left()},
-                        {"leaders_left", balance.leaders_left()},
-                        {"waits_for", balance.waits_for()},
-                        {"finished", balance.finished()},
-                        {"pinned", pinned}});
+  context.Print(rows.table(), {{"settings", SettingsJson(settings)},
+                               {"nodes", rows.json()},
+                               {"moves_left", balance.moves_left()},
+                               {"leaders_left", balance.leaders_left()},
+                               {"waits_for", balance.waits_for()},
+                               {"finished", balance.finished()},
+                               {"pinned", pinned}});
   context.Remark(SettingsText(settings));
   context.Remark(ProgressText(balance));
   if (!pinned.empty()) {
@@ -157,14 +159,13 @@ absl::Status RunPartitionUnpin(Context& context, client::Client* client, const U
   request.set_partition(flags.partition);
   const auto result = CallMetaLeader(client, request, context.admin_options(flags.dry_run));
   RETURN_IF_ERROR(CheckMetaCall(context, result));
-  Table table({"keyspace", "partition", "state"});
-  table.Add({flags.keyspace, fmt::to_string(flags.partition),
-             !result.response.changed() ? "was not pinned"
-             : flags.dry_run            ? "would be unpinned"
-                                        : "unpinned"});
-  context.Print(table, {{"keyspace", flags.keyspace},
-                        {"partition", flags.partition},
-                        {"changed", result.response.changed() && !flags.dry_run}});
+  context.PrintRow({"keyspace", "partition", "state"},
+                   {{"keyspace", flags.keyspace},
+                    {"partition", flags.partition},
+                    {"changed", result.response.changed() && !flags.dry_run},
+                    TableOnly("state", !result.response.changed() ? "was not pinned"
+                                       : flags.dry_run            ? "would be unpinned"
+                                                                  : "unpinned")});
   return absl::OkStatus();
 }
 

@@ -38,8 +38,7 @@ void PrintClusterRecovery(Context& context, const ClusterRecoverFlags& flags,
   const std::string state = !result.changed ? "was recovered before"
                             : flags.dry_run ? "would be recovered"
                                             : "recovered";
-  Table table({"node", "voted", "line", "epoch", "becomes"});
-  Json nodes = Json::array();
+  Rows rows({"node", "voted", "line", "epoch", "becomes"});
   for (const client::Node& node : answers.state.nodes) {
     if (node.removed) {
       continue;
@@ -48,26 +47,23 @@ void PrintClusterRecovery(Context& context, const ClusterRecoverFlags& flags,
     const bool voted = Holds(answers.state.meta.replicas, node.id);
     const bool missing =
         std::count(result.missing_nodes.begin(), result.missing_nodes.end(), node.id) > 0;
-    table.Add({fmt::to_string(node.id), voted ? "yes" : "no",
-               status == nullptr ? "-" : fmt::to_string(status->line),
-               status == nullptr ? "-" : fmt::to_string(status->epoch),
-               node.id == survivor ? "the only voter"
-               : missing           ? "missing"
-                                   : "a member"});
-    nodes.push_back({{"node", node.id},
-                     {"voted", voted},
-                     {"line", status == nullptr ? Json() : Json(status->line)},
-                     {"epoch", status == nullptr ? Json() : Json(status->epoch)},
-                     {"missing", missing}});
+    rows.Add({{"node", node.id},
+              {"voted", voted},
+              {"line", status == nullptr ? Json() : Json(status->line)},
+              {"epoch", status == nullptr ? Json() : Json(status->epoch)},
+              {"missing", missing},
+              TableOnly("becomes", node.id == survivor ? "the only voter"
+                                   : missing           ? "missing"
+                                                       : "a member")});
   }
   const std::vector<std::string> steps = NextStepsAfter(result);
-  context.Print(table, {{"from_node", survivor},
-                        {"line", result.line},
-                        {"state", state},
-                        {"changed", result.changed && !flags.dry_run},
-                        {"missing_nodes", result.missing_nodes},
-                        {"nodes", std::move(nodes)},
-                        {"next_steps", steps}});
+  context.Print(rows.table(), {{"from_node", survivor},
+                               {"line", result.line},
+                               {"state", state},
+                               {"changed", result.changed && !flags.dry_run},
+                               {"missing_nodes", result.missing_nodes},
+                               {"nodes", rows.json()},
+                               {"next_steps", steps}});
   context.Remark(fmt::format(
       "The cluster state {} from node {}, on line {}. Changes of it that this node has not seen "
       "(keyspaces, moves, nodes) are lost; this step deletes no keys or values.",
@@ -98,30 +94,27 @@ bool Acts(const Recovery& recovery) {
 }
 
 void PrintLosses(Context& context, const Recovery& recovery, bool dry_run) {
-  Table table({"keyspace", "partition", "silent nodes", "goes on", "may lose"});
-  Json partitions = Json::array();
+  Rows rows({"keyspace", "partition", "silent nodes", "goes on", "may lose"});
   for (const Loss& loss : recovery.losses) {
     const uint64_t from = loss.survivor.node_id;
-    table.Add({loss.keyspace, fmt::to_string(loss.partition),
-               fmt::format("{}", fmt::join(loss.silent_nodes, ",")),
-               loss.stays_down                            ? "stays down"
-               : loss.extent == Loss::Extent::kEverything ? "empty"
-               : from != 0                                ? fmt::format("from node {}", from)
-                                                          : "from its other owners",
-               std::string(ExtentName(loss.extent))});
-    partitions.push_back({{"keyspace", loss.keyspace},
-                          {"partition", loss.partition},
-                          {"silent_nodes", loss.silent_nodes},
-                          {"from_node", from == 0 ? Json() : Json(from)},
-                          {"may_lose", ExtentName(loss.extent)},
-                          {"stays_down", loss.stays_down}});
+    rows.Add({{"keyspace", loss.keyspace},
+              {"partition", loss.partition},
+              {"silent_nodes", loss.silent_nodes, "silent nodes",
+               fmt::format("{}", fmt::join(loss.silent_nodes, ","))},
+              {"from_node", from == 0 ? Json() : Json(from)},
+              {"may_lose", ExtentName(loss.extent), "may lose"},
+              {"stays_down", loss.stays_down},
+              TableOnly("goes on", loss.stays_down                            ? "stays down"
+                                   : loss.extent == Loss::Extent::kEverything ? "empty"
+                                   : from != 0 ? fmt::format("from node {}", from)
+                                               : "from its other owners")});
   }
-  context.Print(table,
+  context.Print(rows.table(),
                 {{"changed", Acts(recovery) && !dry_run},
                  {"state_from_node", recovery.state_from == 0 ? Json() : Json(recovery.state_from)},
                  {"removed_nodes", recovery.to_remove},
                  {"unexamined_keyspaces", recovery.unexamined},
-                 {"partitions", std::move(partitions)}});
+                 {"partitions", rows.json()}});
 }
 
 void ExplainRecovery(Context& context, const NodeStatuses& nodes, const Recovery& recovery,

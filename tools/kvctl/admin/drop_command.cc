@@ -39,9 +39,10 @@ absl::Status RunKeyspaceDrop(Context& context, client::Client* client, const Dro
   const auto result = CallMetaLeader(client, request, context.admin_options(flags.dry_run));
   RETURN_IF_ERROR(context.Check(result));
   const uint64_t keep_ms = result.response.keep_ms();
-  Table table({"keyspace", "dropped"});
-  table.Add({flags.name, flags.dry_run ? "no (dry run)" : "yes"});
-  context.Print(table, {{"name", flags.name}, {"dropped", !flags.dry_run}, {"keep_ms", keep_ms}});
+  context.PrintRow({"keyspace", "dropped"},
+                   {{"name", flags.name, "keyspace"},
+                    {"dropped", !flags.dry_run, "dropped", flags.dry_run ? "no (dry run)" : "yes"},
+                    {"keep_ms", keep_ms}});
   context.Remark(
       keep_ms == 0
           ? "Its data is not kept; `kvctl cluster set --keep-dropped` allows undoing later drops."
@@ -57,9 +58,9 @@ absl::Status RunKeyspaceUndrop(Context& context, client::Client* client, const D
   request.set_name(flags.name);
   const auto result = CallMetaLeader(client, request, context.admin_options(flags.dry_run));
   RETURN_IF_ERROR(context.Check(result));
-  Table table({"keyspace", "undropped"});
-  table.Add({flags.name, flags.dry_run ? "no (dry run)" : "yes"});
-  context.Print(table, {{"name", flags.name}, {"undropped", !flags.dry_run}});
+  context.PrintRow({"keyspace", "undropped"}, {{"name", flags.name, "keyspace"},
+                                               {"undropped", !flags.dry_run, "undropped",
+                                                flags.dry_run ? "no (dry run)" : "yes"}});
   return absl::OkStatus();
 }
 
@@ -70,12 +71,12 @@ absl::Status RunKeyspacePurge(Context& context, client::Client* client, const Dr
   const auto result = CallMetaLeader(client, request, context.admin_options(flags.dry_run));
   RETURN_IF_ERROR(context.Check(result));
   const bool found = !result.response.keyspace_ids().empty();
-  Table table({"keyspace", "purged"});
-  table.Add({flags.name, !found          ? "no (nothing hidden has this name)"
-                         : flags.dry_run ? "no (dry run)"
-                                         : "yes"});
-  context.Print(table,
-                {{"name", flags.name}, {"found", found}, {"purged", found && !flags.dry_run}});
+  context.PrintRow({"keyspace", "purged"}, {{"name", flags.name, "keyspace"},
+                                            {"found", found},
+                                            {"purged", found && !flags.dry_run, "purged",
+                                             !found          ? "no (nothing hidden has this name)"
+                                             : flags.dry_run ? "no (dry run)"
+                                                             : "yes"}});
   return absl::OkStatus();
 }
 

@@ -16,11 +16,9 @@ absl::Status RunInit(Context& context, client::Client* client, const InitFlags& 
   const std::string address = FirstAddress(context.options());
   const auto result = client->Init(address, flags.force, context.admin_options());
   RETURN_IF_ERROR(context.Check(result));
-  Table table({"cluster", "node", "created"});
-  table.Add({result.cluster_id, fmt::to_string(result.node_id), result.created ? "yes" : "no"});
-  context.Print(table, {{"cluster_id", result.cluster_id},
-                        {"node_id", result.node_id},
-                        {"created", result.created}});
+  context.PrintRow({"cluster", "node", "created"}, {{"cluster_id", result.cluster_id, "cluster"},
+                                                    {"node_id", result.node_id, "node"},
+                                                    {"created", result.created}});
   return absl::OkStatus();
 }
 

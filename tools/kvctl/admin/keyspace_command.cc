@@ -296,18 +296,16 @@ absl::Status ListHiddenKeyspaces(Context& context, client::Client* client) {
   request.set_with_hidden(true);
   const auto state = CallMetaLeader(client, request, context.admin_options());
   RETURN_IF_ERROR(context.Check(state));
-  Table table({"keyspace", "state", "kept for"});
-  Json all = Json::array();
+  Rows rows({"keyspace", "state", "kept for"});
   for (const kv::v1::Keyspace& keyspace : state.response.keyspaces()) {
     if (IsHidden(keyspace)) {
-      table.Add({keyspace.name(), StateNameOf(keyspace),
-                 IsKept(keyspace) ? DurationText(keyspace.keep_ms()) : "-"});
-      all.push_back({{"name", keyspace.name()},
-                     {"state", StateNameOf(keyspace)},
-                     {"keep_ms", keyspace.keep_ms()}});
+      rows.Add({{"name", keyspace.name(), "keyspace"},
+                {"state", StateNameOf(keyspace)},
+                {"keep_ms", keyspace.keep_ms(), "kept for",
+                 IsKept(keyspace) ? DurationText(keyspace.keep_ms()) : "-"}});
     }
   }
-  context.Print(table, {{"keyspaces", std::move(all)}}, "keyspaces");
+  context.PrintRows(rows, "keyspaces");
   return absl::OkStatus();
 }
 
@@ -328,23 +326,18 @@ absl::Status RunKeyspaceList(Context& context, client::Client* client, const Key
 
 // Returns how many partitions no node reported.
 size_t PrintSizes(Context& context, const std::vector<KeyspaceSize>& keyspaces) {
-  Table table({"keyspace", "keys", "bytes", "exact"});
-  auto all = Json::array();
+  Rows rows({"keyspace", "keys", "bytes", "exact"});
   size_t all_missing = 0;
   for (auto [name, sum, missing] : keyspaces) {
     sum.exact &= missing == 0;
-    table.Add(
-        {name, fmt::to_string(sum.keys),
-         context.format() == Format::kTable ? BytesText(sum.bytes) : fmt::to_string(sum.bytes),
-         sum.exact ? "yes" : "no"});
-    all.push_back({{"name", name},
-                   {"keys", sum.keys},
-                   {"bytes", sum.bytes},
-                   {"exact", sum.exact},
-                   {"partitions_missing", missing}});
+    rows.Add({{"name", name, "keyspace"},
+              {"keys", sum.keys},
+              {"bytes", sum.bytes, "bytes", context.SizeCell(sum.bytes)},
+              {"exact", sum.exact},
+              {"partitions_missing", missing}});
     all_missing += missing;
   }
-  context.Print(table, {{"keyspaces", std::move(all)}}, "keyspaces");
+  context.PrintRows(rows, "keyspaces");
   return all_missing;
 }
 

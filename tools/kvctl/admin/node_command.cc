@@ -280,11 +280,10 @@ absl::Status DrainLeaders(Context& context, client::Client* client, const DrainF
     RETURN_IF_ERROR(AwaitLeadersGone(context, link, flags.node));
   }
   if (!context.brief()) {
-    Table table({"node", "leaders drained"});
-    table.Add({fmt::to_string(flags.node), result.node.leaders_drained ? "yes" : "no"});
-    context.Print(table, {{"node", flags.node},
-                          {"leaders_drained", result.node.leaders_drained},
-                          {"changed", result.changed && !flags.dry_run}});
+    context.PrintRow({"node", "leaders drained"},
+                     {{"node", flags.node},
+                      {"leaders_drained", result.node.leaders_drained, "leaders drained"},
+                      {"changed", result.changed && !flags.dry_run}});
   }
   context.Remark(
       flags.undo ? fmt::format("node {} {} lead again", flags.node, flags.dry_run ? "would" : "may")

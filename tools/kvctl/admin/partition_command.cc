@@ -149,23 +149,22 @@ absl::Status RunPartitionList(Context& context, client::Client* /*client*/,
       return context.Check(answer);
     }
   }
-  Json partitions = Json::array();
-  Table table({"partition", "group", "leader", "term",
-               flags.checksum ? "replicas (node:applied/checksum)" : "replicas (node:applied)"});
+  const std::string replicas_column =
+      flags.checksum ? "replicas (node:applied/checksum)" : "replicas (node:applied)";
+  Rows rows({"partition", "group", "leader", "term", replicas_column});
   for (const auto& partition : keyspace->partitions) {
     if (flags.node != 0 && !Holds(partition.replicas, flags.node)) {
       continue;
     }
     PartitionView view = ViewOf(partition, answers, flags.checksum);
-    table.Add({fmt::to_string(partition.partition), fmt::to_string(partition.group_id),
-               view.leader == 0 ? "none" : fmt::to_string(view.leader), fmt::to_string(view.term),
-               view.summary});
-    partitions.push_back({{"partition", partition.partition},
-                          {"group", partition.group_id},
-                          {"leader_node", view.leader},
-                          {"replicas", std::move(view.replicas)}});
+    rows.Add({{"partition", partition.partition},
+              {"group", partition.group_id},
+              {"leader_node", view.leader, "leader",
+               view.leader == 0 ? "none" : fmt::to_string(view.leader)},
+              {"replicas", std::move(view.replicas), replicas_column, view.summary},
+              TableOnly("term", fmt::to_string(view.term))});
   }
-  context.Print(table, {{"keyspace", flags.keyspace}, {"partitions", std::move(partitions)}},
+  context.Print(rows.table(), {{"keyspace", flags.keyspace}, {"partitions", rows.json()}},
                 "partitions");
   return absl::OkStatus();
 }
@@ -280,19 +279,19 @@ absl::Status RunPartitionExplain(Context& context, client::Client* client,
     context.Write(ExplanationText(result));
     return absl::OkStatus();
   }
-  Table table({"node", "replica", "zone", "why"});
-  auto nodes = Json::array();
+  Rows rows({"node", "replica", "zone", "why"});
   for (const client::NodeExplanation& node : result.nodes) {
-    table.Add({fmt::to_string(node.node_id), node.role, node.zone, node.why});
-    nodes.push_back(
-        {{"node", node.node_id}, {"zone", node.zone}, {"role", node.role}, {"why", node.why}});
+    rows.Add({{"node", node.node_id},
+              {"zone", node.zone},
+              {"role", node.role, "replica"},
+              {"why", node.why}});
   }
-  context.Print(table,
+  context.Print(rows.table(),
                 {{"keyspace", flags.keyspace},
                  {"partition", result.partition.partition},
                  {"group", result.partition.group_id},
                  {"epoch", result.partition.epoch},
-                 {"nodes", std::move(nodes)},
+                 {"nodes", rows.json()},
                  {"outlook", result.outlook}},
                 "nodes");
   context.Remark("next: " + Printable(result.outlook));

@@ -92,17 +92,15 @@ void PrintMove(Context& context, const MoveFlags& flags, const client::Partition
   }
   const Json replicas = NodesOf(partition.replicas);
   const Json coming = NodesOf(partition.coming);
-  Table table({"keyspace", "partition", "group", "replicas", "coming", "state"});
-  table.Add({flags.keyspace, fmt::to_string(partition.partition),
-             fmt::to_string(partition.group_id), replicas.dump(), coming.dump(), state});
-  context.Print(table, {{"keyspace", flags.keyspace},
-                        {"partition", partition.partition},
-                        {"group", partition.group_id},
-                        {"epoch", partition.epoch},
-                        {"replicas", replicas},
-                        {"coming", coming},
-                        {"state", state},
-                        {"changed", changed && !flags.dry_run}});
+  context.PrintRow({"keyspace", "partition", "group", "replicas", "coming", "state"},
+                   {{"keyspace", flags.keyspace},
+                    {"partition", partition.partition},
+                    {"group", partition.group_id},
+                    {"epoch", partition.epoch},
+                    {"replicas", replicas},
+                    {"coming", coming},
+                    {"state", state},
+                    {"changed", changed && !flags.dry_run}});
 }
 
 // Tries the presumed leader first, then the other replicas.
@@ -176,11 +174,10 @@ absl::Status RunTransferLeader(Context& context, client::Client* client, const M
       AskLeader(context, client, state.state, *partition,
                 {.keyspace = flags.keyspace, .partition = flags.partition, .to_node = flags.to});
   RETURN_IF_ERROR(context.Check(result));
-  Table table({"keyspace", "partition", "leader"});
-  table.Add({flags.keyspace, fmt::to_string(flags.partition), fmt::to_string(result.leader_node)});
-  context.Print(table, {{"keyspace", flags.keyspace},
-                        {"partition", flags.partition},
-                        {"leader_node", result.leader_node}});
+  context.PrintRow({"keyspace", "partition", "leader"},
+                   {{"keyspace", flags.keyspace},
+                    {"partition", flags.partition},
+                    {"leader_node", result.leader_node, "leader"}});
   return absl::OkStatus();
 }
 

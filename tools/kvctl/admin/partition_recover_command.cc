@@ -78,24 +78,21 @@ void PrintRecovery(Context& context, const RecoverFlags& flags,
   const std::string state = !result.changed ? "was recovered before"
                             : flags.dry_run ? "would be recovered"
                                             : "recovered";
-  Table table({"node", "incarnation", "was", "log ends at", "term", "becomes"});
-  Json replicas = Json::array();
+  Rows rows({"node", "incarnation", "was", "log ends at", "term", "becomes"});
   for (const Contender& contender : contenders) {
     const bool survives = contender.ref.incarnation == survivor.ref.incarnation;
     const std::string becomes = survives ? "the only one" : "removed";
     const client::ReplicaStatus none;
     const client::ReplicaStatus& status = contender.status != nullptr ? *contender.status : none;
-    table.Add({fmt::to_string(contender.ref.node_id), fmt::to_string(contender.ref.incarnation),
-               StateOf(contender), fmt::to_string(status.last_index),
-               fmt::to_string(status.last_term), becomes});
-    replicas.push_back({{"node", contender.ref.node_id},
-                        {"incarnation", contender.ref.incarnation},
-                        {"was", StateOf(contender)},
-                        {"last_index", status.last_index},
-                        {"last_term", status.last_term},
-                        {"survives", survives}});
+    rows.Add({{"node", contender.ref.node_id},
+              {"incarnation", contender.ref.incarnation},
+              {"was", StateOf(contender)},
+              {"last_index", status.last_index, "log ends at"},
+              {"last_term", status.last_term, "term"},
+              {"survives", survives},
+              TableOnly("becomes", becomes)});
   }
-  context.Print(table,
+  context.Print(rows.table(),
                 {{"keyspace", flags.keyspace},
                  {"partition", result.partition.partition},
                  {"group", result.partition.group_id},
@@ -103,7 +100,7 @@ void PrintRecovery(Context& context, const RecoverFlags& flags,
                  {"from_node", survivor.ref.node_id},
                  {"state", state},
                  {"changed", result.changed && !flags.dry_run},
-                 {"replicas", std::move(replicas)}},
+                 {"replicas", rows.json()}},
                 "replicas");
 }
 

@@ -80,18 +80,21 @@ std::string Ago(const client::RepairProgress& progress) {
       "{} s ago", std::chrono::duration_cast<std::chrono::seconds>(*progress.equal_since).count());
 }
 
-Json JsonOf(uint64_t node, const client::RepairProgress& progress) {
+std::vector<RowField> ComparisonRow(uint64_t node, const client::RepairProgress& progress) {
   return {{"keyspace", progress.keyspace},
           {"partition", progress.partition},
           {"node", node},
           {"peer_node", progress.peer_node},
           {"running", progress.running},
           {"due", progress.due},
-          {"equal_since_ms", progress.equal_since ? Json(progress.equal_since->count()) : Json()},
+          {"equal_since_ms", progress.equal_since ? Json(progress.equal_since->count()) : Json(),
+           "last equal", Ago(progress)},
           {"percent", progress.percent},
-          {"keys_mended", progress.keys_mended},
+          {"keys_mended", progress.keys_mended, "keys mended"},
           {"bytes", progress.bytes},
-          {"failure", progress.failure}};
+          {"failure", progress.failure},
+          TableOnly("nodes", fmt::format("{} with {}", node, progress.peer_node)),
+          TableOnly("state", StateOf(progress))};
 }
 
 void PrintAnswers(Context& context, const Answers& answers) {
@@ -105,16 +108,11 @@ void PrintAnswers(Context& context, const Answers& answers) {
     return std::tie(a.second->keyspace, a.second->partition, a.first, a.second->peer_node) <
            std::tie(b.second->keyspace, b.second->partition, b.first, b.second->peer_node);
   });
-  Table table({"keyspace", "partition", "nodes", "state", "last equal", "keys mended", "bytes"});
-  Json rows = Json::array();
+  Rows rows({"keyspace", "partition", "nodes", "state", "last equal", "keys mended", "bytes"});
   for (const auto& [node, progress] : all) {
-    table.Add({progress->keyspace, fmt::to_string(progress->partition),
-               fmt::format("{} with {}", node, progress->peer_node), StateOf(*progress),
-               Ago(*progress), fmt::to_string(progress->keys_mended),
-               fmt::to_string(progress->bytes)});
-    rows.push_back(JsonOf(node, *progress));
+    rows.Add(ComparisonRow(node, *progress));
   }
-  context.Print(table, {{"comparisons", std::move(rows)}}, "comparisons");
+  context.PrintRows(rows, "comparisons");
 }
 
 struct Sum {
@@ -187,10 +185,10 @@ absl::Status RunRepairRun(Context& context, client::Client* client, const Repair
   }
   // A node that restarted meanwhile counts from 0 again.
   const uint64_t repaired = sum.keys - std::min(sum.keys, repaired_before);
-  Table table({"comparisons", "still open", "keys mended"});
-  table.Add({fmt::to_string(sum.comparisons), fmt::to_string(sum.open), fmt::to_string(repaired)});
-  context.Print(table,
-                {{"comparisons", sum.comparisons}, {"open", sum.open}, {"keys_mended", repaired}});
+  context.PrintRow({"comparisons", "still open", "keys mended"},
+                   {{"comparisons", sum.comparisons},
+                    {"open", sum.open, "still open"},
+                    {"keys_mended", repaired, "keys mended"}});
   return absl::OkStatus();
 }
 

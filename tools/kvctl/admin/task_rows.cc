@@ -200,36 +200,27 @@ std::string TasksText(const std::vector<TaskRow>& rows, bool colour) {
   return table.Fitted({"for"}).Aligned(colour) + "\n" + ReasonsText(rows);
 }
 
-Table TasksTable(const std::vector<TaskRow>& rows) {
-  Table table({"kind", "keyspace", "partition", "from", "to", "done", "left", "unit", "age_ms",
-               "idle_ms", "stuck", "waits_for", "left_ms"});
+Rows DescribeTasks(const std::vector<TaskRow>& rows) {
+  Rows tasks({"kind", "keyspace", "partition", "from", "to", "done", "left", "unit", "age_ms",
+              "idle_ms", "stuck", "waits_for", "left_ms"});
+  const auto number = [](const char* key, const Json& value) {
+    return RowField{key, value, key, value.is_null() ? "" : value.dump()};
+  };
   for (const auto& [kind, task, timed] : rows) {
-    table.Add({kind, task.keyspace, task.partition ? fmt::to_string(*task.partition) : "",
-               fmt::format("{}", fmt::join(task.from_nodes, ",")),
-               fmt::format("{}", fmt::join(task.to_nodes, ",")), fmt::to_string(task.done),
-               fmt::to_string(task.left), task.unit, timed ? fmt::to_string(task.age.count()) : "",
-               timed ? fmt::to_string(task.idle.count()) : "", task.stuck ? "yes" : "no",
-               task.waits_for, task.time_left ? fmt::to_string(task.time_left->count()) : ""});
-  }
-  return table;
-}
-
-Json TasksJson(const std::vector<TaskRow>& rows) {
-  Json tasks = Json::array();
-  for (const auto& [kind, task, timed] : rows) {
-    tasks.push_back({{"kind", kind},
-                     {"keyspace", task.keyspace},
-                     {"partition", task.partition ? Json(*task.partition) : Json()},
-                     {"from_nodes", task.from_nodes},
-                     {"to_nodes", task.to_nodes},
-                     {"done", task.done},
-                     {"left", task.left},
-                     {"unit", task.unit},
-                     {"age_ms", timed ? Json(task.age.count()) : Json()},
-                     {"idle_ms", timed ? Json(task.idle.count()) : Json()},
-                     {"stuck", task.stuck},
-                     {"waits_for", task.waits_for},
-                     {"left_ms", task.time_left ? Json(task.time_left->count()) : Json()}});
+    tasks.Add({{"kind", kind},
+               {"keyspace", task.keyspace},
+               number("partition", task.partition ? Json(*task.partition) : Json()),
+               {"from_nodes", task.from_nodes, "from",
+                fmt::format("{}", fmt::join(task.from_nodes, ","))},
+               {"to_nodes", task.to_nodes, "to", fmt::format("{}", fmt::join(task.to_nodes, ","))},
+               {"done", task.done},
+               {"left", task.left},
+               {"unit", task.unit},
+               number("age_ms", timed ? Json(task.age.count()) : Json()),
+               number("idle_ms", timed ? Json(task.idle.count()) : Json()),
+               {"stuck", task.stuck},
+               {"waits_for", task.waits_for},
+               number("left_ms", task.time_left ? Json(task.time_left->count()) : Json())});
   }
   return tasks;
 }

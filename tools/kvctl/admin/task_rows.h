@@ -9,7 +9,7 @@
 
 #include "quorate/cluster.h"
 #include "tools/kvctl/output/json.h"
-#include "tools/kvctl/output/table.h"
+#include "tools/kvctl/output/rows.h"
 
 namespace quorate::kvctl {
 
@@ -42,9 +42,8 @@ struct TaskRow {
 
 // Returns a table for 80 columns, followed by what each task waits for.
 [[nodiscard]] std::string TasksText(const std::vector<TaskRow>& rows, bool colour);
-// These two are for programs, so they truncate and round nothing.
-[[nodiscard]] Table TasksTable(const std::vector<TaskRow>& rows);
-[[nodiscard]] Json TasksJson(const std::vector<TaskRow>& rows);
+// This is for programs, so it truncates and rounds nothing.
+[[nodiscard]] Rows DescribeTasks(const std::vector<TaskRow>& rows);
 
 }  // namespace quorate::kvctl
 

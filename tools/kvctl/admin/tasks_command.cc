@@ -65,8 +65,9 @@ absl::Status RunTasks(Context& context, client::Client* client) {
   if (context.format() == Format::kTable) {
     context.WriteRaw(TasksText(rows, context.colour()));
   } else {
-    context.Print(TasksTable(rows),
-                  {{"tasks", TasksJson(rows)}, {"left_out", listed.left_out}, {"silent", silent}},
+    const Rows tasks = DescribeTasks(rows);
+    context.Print(tasks.table(),
+                  {{"tasks", tasks.json()}, {"left_out", listed.left_out}, {"silent", silent}},
                   "tasks");
   }
   if (listed.left_out > 0) {

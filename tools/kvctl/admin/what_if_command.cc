@@ -21,33 +21,29 @@ struct WhatIfFlags {
 };
 
 absl::Status PrintOutlook(Context& context, const kv::v1::WhatIfResponse& outlook) {
-  Table table({"keyspace", "partitions", "readable", "writable", "no replica", "to copy", "bytes"});
-  Json keyspaces = Json::array();
+  Rows rows({"keyspace", "partitions", "readable", "writable", "no replica", "to copy", "bytes"});
   bool all_serve = true;
   uint64_t left_short = 0;
   for (const kv::v1::KeyspaceOutlook& each : outlook.keyspaces()) {
     all_serve = all_serve && std::min(each.readable(), each.writable()) == each.partitions();
     left_short += each.replicas_lost() - std::min(each.replicas_lost(), each.replicas_to_copy());
-    table.Add({each.keyspace(), fmt::to_string(each.partitions()), fmt::to_string(each.readable()),
-               fmt::to_string(each.writable()), fmt::to_string(each.without_replica()),
-               fmt::format("{} of {}", each.replicas_to_copy(), each.replicas_lost()),
-               context.format() == Format::kTable ? BytesText(each.bytes_to_copy())
-                                                  : fmt::to_string(each.bytes_to_copy())});
-    keyspaces.push_back({{"name", each.keyspace()},
-                         {"partitions", each.partitions()},
-                         {"readable", each.readable()},
-                         {"writable", each.writable()},
-                         {"without_replica", each.without_replica()},
-                         {"replicas_lost", each.replicas_lost()},
-                         {"replicas_to_copy", each.replicas_to_copy()},
-                         {"bytes_to_copy", each.bytes_to_copy()}});
+    rows.Add(
+        {{"name", each.keyspace(), "keyspace"},
+         {"partitions", each.partitions()},
+         {"readable", each.readable()},
+         {"writable", each.writable()},
+         {"without_replica", each.without_replica(), "no replica"},
+         {"replicas_lost", each.replicas_lost()},
+         {"replicas_to_copy", each.replicas_to_copy(), "to copy",
+          fmt::format("{} of {}", each.replicas_to_copy(), each.replicas_lost())},
+         {"bytes_to_copy", each.bytes_to_copy(), "bytes", context.SizeCell(each.bytes_to_copy())}});
   }
   const std::vector<uint64_t> lost(outlook.lost_nodes().begin(), outlook.lost_nodes().end());
-  context.Print(table, {{"lost_nodes", lost},
-                        {"meta_survives", outlook.meta_survives()},
-                        {"repairs_itself", outlook.repairs_itself()},
-                        {"repair", outlook.repair()},
-                        {"keyspaces", std::move(keyspaces)}});
+  context.Print(rows.table(), {{"lost_nodes", lost},
+                               {"meta_survives", outlook.meta_survives()},
+                               {"repairs_itself", outlook.repairs_itself()},
+                               {"repair", outlook.repair()},
+                               {"keyspaces", rows.json()}});
   if (lost.empty()) {
     context.Remark("no node with a replica would be lost");
     return absl::OkStatus();

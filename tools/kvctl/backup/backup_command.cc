@@ -202,8 +202,7 @@ absl::Status RunBackupJobs(Context& context, client::Client* /*client*/, const B
                         "there is no such job; `kvctl backup jobs` lists them");
   }
   const bool ends = flags.all_jobs || !flags.job.empty();
-  Table table({"job", "lapses within", "keyspaces"});
-  Json all = Json::array();
+  Rows rows({"job", "lapses within", "keyspaces"});
   for (const auto& [id, job] : jobs) {
     if (ends) {
       kv::v1::RegisterBackupRequest end;
@@ -215,14 +214,13 @@ absl::Status RunBackupJobs(Context& context, client::Client* /*client*/, const B
       }
       context.NoteApplied("some jobs were ended");
     }
-    table.Add({JobText(id), ends ? "ended" : DurationText(job.keep_ms),
-               FirstOf(job.keyspaces, 3, job.keyspaces.size())});
-    all.push_back({{"job", JobText(id)},
-                   {"keep_ms", job.keep_ms},
-                   {"keyspaces", job.keyspaces},
-                   {"ended", ends}});
+    rows.Add(
+        {{"job", JobText(id)},
+         {"keep_ms", job.keep_ms, "lapses within", ends ? "ended" : DurationText(job.keep_ms)},
+         {"keyspaces", job.keyspaces, "keyspaces", FirstOf(job.keyspaces, 3, job.keyspaces.size())},
+         {"ended", ends}});
   }
-  context.Print(table, {{"jobs", std::move(all)}}, "jobs");
+  context.PrintRows(rows, "jobs");
   return absl::OkStatus();
 }
 

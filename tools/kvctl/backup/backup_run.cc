@@ -216,11 +216,10 @@ std::string MissingText(const Missing& missing) {
 }
 
 void PrintSnapshots(Context& context, const std::vector<Snapshot>& snapshots, Json json) {
-  Table table({"keyspace", "state of", "records", "size", "changes"});
+  Rows rows({"keyspace", "state of", "records", "size", "changes"});
   json["backup"] = snapshots.front().backup;
   json["time"] = snapshots.front().manifest.time();
   json["cluster_id"] = snapshots.front().manifest.cluster_id();
-  json["keyspaces"] = Json::array();
   bool has_changes = false;
   for (const Snapshot& snapshot : snapshots) {
     for (const SavedKeyspace& keyspace : snapshot.manifest.keyspaces()) {
@@ -238,20 +237,17 @@ void PrintSnapshots(Context& context, const std::vector<Snapshot>& snapshots, Js
       }
       has_changes |= changes != 0;
       const std::string time = TimeText(TimeOfCopy(snapshot.manifest, keyspace));
-      table.Add({keyspace.name(), time + (HasSnapshots(keyspace) ? "" : " or later"),
-                 fmt::to_string(records),
-                 context.format() == Format::kTable ? BytesText(bytes) : fmt::to_string(bytes),
-                 fmt::to_string(changes)});
-      json["keyspaces"].push_back({{"name", keyspace.name()},
-                                   {"time", time},
-                                   {"snapshot", HasSnapshots(keyspace)},
-                                   {"records", records},
-                                   {"bytes", bytes},
-                                   {"changes", changes},
-                                   {"backup", snapshot.backup}});
+      rows.Add({{"name", keyspace.name(), "keyspace"},
+                {"time", time, "state of", time + (HasSnapshots(keyspace) ? "" : " or later")},
+                {"snapshot", HasSnapshots(keyspace)},
+                {"records", records},
+                {"bytes", bytes, "size", context.SizeCell(bytes)},
+                {"changes", changes},
+                {"backup", snapshot.backup}});
     }
   }
-  context.Print(has_changes ? table : table.Without("changes"), json);
+  json["keyspaces"] = rows.json();
+  context.Print(has_changes ? rows.table() : rows.table().Without("changes"), json);
 }
 
 }  // namespace quorate::kvctl

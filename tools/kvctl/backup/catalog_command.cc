@@ -66,16 +66,14 @@ void AddListedBackup(Context& context, const Backup& backup, const absl::StatusO
     }
   }
   const auto time_of = [](const std::string& name) { return TimeText(TimeInName(name)); };
-  table->Add(
-      {backup.name,
-       !backup.manifests.empty() ? time_of(backup.manifests.back())
-       : last.ok()               ? "unfinished"
-                                 : "unknown",
-       fmt::to_string(backup.manifests.size()),
-       context.format() == Format::kTable ? BytesText(backup.bytes) : fmt::to_string(backup.bytes),
-       last.ok() ? FirstOf(names, 3, names.size()) : "unreadable",
-       ShortClusterId(manifest.cluster_id()), NotesOn(manifest)},
-      last.ok() && MissingIn(manifest).empty() ? Table::Mark::kNone : Table::Mark::kBad);
+  table->Add({backup.name,
+              !backup.manifests.empty() ? time_of(backup.manifests.back())
+              : last.ok()               ? "unfinished"
+                                        : "unknown",
+              fmt::to_string(backup.manifests.size()), context.SizeCell(backup.bytes),
+              last.ok() ? FirstOf(names, 3, names.size()) : "unreadable",
+              ShortClusterId(manifest.cluster_id()), NotesOn(manifest)},
+             last.ok() && MissingIn(manifest).empty() ? Table::Mark::kNone : Table::Mark::kBad);
   if (!context.json()) {
     return;
   }
@@ -134,27 +132,27 @@ absl::Status KeepNewest(FileStore& store, std::set<std::string>* backups) {
   return absl::OkStatus();
 }
 
-void AddVerdict(const Backup& backup, const Verdict& verdict, Table* table, Json* all) {
+void AddVerdict(const Backup& backup, const Verdict& verdict, Rows* rows) {
   const bool is_known = verdict.unchecked.ok() || !verdict.faults.empty();
   const bool is_ok = is_known && verdict.faults.empty() && verdict.missing.empty();
-  table->Add({backup.name, fmt::to_string(backup.manifests.size()),
-              is_ok                    ? "ok"
-              : !is_known              ? "not checked"
-              : verdict.faults.empty() ? LacksText(verdict.missing)
-                                       : Counted(verdict.faults.size(), "bad file")},
-             is_ok ? Table::Mark::kNone : Table::Mark::kBad);
-  all->push_back({{"backup", backup.name},
-                  {"ok", is_known ? Json(is_ok) : Json()},
-                  {"faults", verdict.faults},
-                  {"missing", verdict.missing},
-                  {"checksums_only", verdict.checksums_only}});
+  const std::string result = is_ok                    ? "ok"
+                             : !is_known              ? "not checked"
+                             : verdict.faults.empty() ? LacksText(verdict.missing)
+                                                      : Counted(verdict.faults.size(), "bad file");
+  rows->Add({{"backup", backup.name},
+             {"ok", is_known ? Json(is_ok) : Json()},
+             {"faults", verdict.faults},
+             {"missing", verdict.missing},
+             {"checksums_only", verdict.checksums_only},
+             TableOnly("snapshots", fmt::to_string(backup.manifests.size())),
+             TableOnly("result", result)},
+            is_ok ? Table::Mark::kNone : Table::Mark::kBad);
 }
 
 absl::Status VerifyCommand(Context& context, const CatalogFlags& flags, BackupRun& run,
                            FileStore& store, std::set<std::string>& backups) {
   RETURN_IF_ERROR(flags.newest ? KeepNewest(store, &backups) : absl::OkStatus());
-  Table table({"backup", "snapshots", "result"});
-  Json all = Json::array();
+  Rows rows({"backup", "snapshots", "result"});
   Verdict total;
   ProgressState read;
   for (auto name = backups.begin(); name != backups.end() && !absl::IsUnavailable(total.unchecked);
@@ -171,17 +169,17 @@ absl::Status VerifyCommand(Context& context, const CatalogFlags& flags, BackupRu
                        backups.size() == 1 ? backup.bytes : 0);
     });
     verdict.unchecked.Update(listed.status());
-    AddVerdict(backup, verdict, &table, &all);
+    AddVerdict(backup, verdict, &rows);
     total.faults.insert(total.faults.end(), verdict.faults.begin(), verdict.faults.end());
     total.unchecked = verdict.unchecked.ok() ? total.unchecked : verdict.unchecked;
     total.missing.merge(verdict.missing);
     total.checksums_only |= verdict.checksums_only;
   }
-  if (all.empty()) {
+  if (rows.json().empty()) {
     return absl::NotFoundError(store.Locate("") + " has no finished backup");
   }
   run.EndProgress();
-  context.Print(table, {{"backups", std::move(all)}}, "backups");
+  context.PrintRows(rows, "backups");
   if (total.checksums_only) {
     context.Remark(
         "Encrypted files were compared with their checksums; --identity also reads them.");
@@ -199,14 +197,14 @@ absl::Status PruneCommand(Context& context, const CatalogFlags& flags, BackupRun
                           FileStore& /*store*/, std::set<std::string>& /*backups*/) {
   ASSIGN_OR_RETURN(auto retention, RetentionOf(flags.retention));
   retention.cluster = flags.cluster;
-  Table table({"backup", "size", "deleted"});
-  Json all = Json::array();
+  Rows rows({"backup", "size", "deleted"});
   absl::Status status = run.Prune(retention, flags.dry_run, [&](const Backup& backup) {
-    table.Add({backup.name, BytesText(backup.bytes), flags.dry_run ? "no (dry run)" : "yes"});
-    all.push_back({{"backup", backup.name}, {"bytes", backup.bytes}, {"deleted", !flags.dry_run}});
+    rows.Add({{"backup", backup.name},
+              {"bytes", backup.bytes, "size", BytesText(backup.bytes)},
+              {"deleted", !flags.dry_run, "deleted", flags.dry_run ? "no (dry run)" : "yes"}});
   });
-  if (status.ok() || !all.empty()) {
-    context.Print(table, {{"backups", std::move(all)}}, "backups");
+  if (status.ok() || !rows.json().empty()) {
+    context.PrintRows(rows, "backups");
     std::fflush(stdout);
   }
   return status;

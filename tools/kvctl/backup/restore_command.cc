@@ -85,8 +85,8 @@ absl::Status RestoreUsers(Context& context, ClusterLink* link, const Choice& cho
   ASSIGN_OR_RETURN(const auto now, saved.users().empty()
                                        ? absl::StatusOr<kv::v1::Access>(shown.access())
                                        : link->Call(kv::v1::ExportAccessRequest()));
-  Table table({options.dry_run ? "would add" : "added", "of", "what"});
-  Json added = Json::array();
+  const std::string kind_column = options.dry_run ? "would add" : "added";
+  Rows rows({kind_column, "of", "what"});
   absl::Status status;
   for (const kv::v1::AccessChange& change : MissingAccess(saved, now)) {
     kv::v1::ChangeAccessRequest request;
@@ -98,10 +98,12 @@ absl::Status RestoreUsers(Context& context, ClusterLink* link, const Choice& cho
       context.NoteApplied("what is listed was added, and the same command adds the rest");
     }
     const std::vector<std::string> row = AddedBy(change);
-    table.Add({row[0], Printable(row[1]), Printable(row[2])});
-    added.push_back({{"kind", row[0]}, {"of", row[1]}, {"what", row[2]}});
+    rows.Add({{"kind", row[0], kind_column},
+              {"of", row[1], "of", Printable(row[1])},
+              {"what", row[2], "what", Printable(row[2])}});
   }
-  context.Print(table, {{"time", manifest.time()}, {"dry_run", options.dry_run}, {"added", added}});
+  context.Print(rows.table(),
+                {{"time", manifest.time()}, {"dry_run", options.dry_run}, {"added", rows.json()}});
   if (saved.users().empty()) {
     context.Remark("The backup has no users.");
   }
@@ -161,12 +163,10 @@ absl::Status RunClone(Context& context, BackupRun& run, const CloneFlags& flags)
   ASSIGN_OR_RETURN(const auto copy,
                    Clone(link, flags.from, flags.to, flags.shape, KernelSeed() | 1));
   run.EndProgress();
-  Table table({"keyspace", "cloned from"});
-  table.Add({flags.to, flags.from});
-  context.Print(table, {{"name", flags.to},
-                        {"from", flags.from},
-                        {"snapshot", HasSnapshots(copy)},
-                        {"seconds", run.seconds()}});
+  context.PrintRow({"keyspace", "cloned from"}, {{"name", flags.to, "keyspace"},
+                                                 {"from", flags.from, "cloned from"},
+                                                 {"snapshot", HasSnapshots(copy)},
+                                                 {"seconds", run.seconds()}});
   return absl::OkStatus();
 }
 

@@ -154,6 +154,20 @@ void Context::Print(const Table& table, const Json& json, std::string_view list)
   }
 }
 
+void Context::PrintRows(const Rows& rows, const std::string& list) {
+  Print(rows.table(), {{list, rows.json()}}, list);
+}
+
+void Context::PrintRow(std::vector<std::string> columns, const std::vector<RowField>& fields) {
+  Rows rows(std::move(columns));
+  rows.Add(fields);
+  Print(rows.table(), rows.json().front());
+}
+
+std::string Context::SizeCell(uint64_t bytes) const {
+  return format() == Format::kTable ? BytesText(bytes) : fmt::to_string(bytes);
+}
+
 void Context::PrintCsv(Table table, bool head) {
   if (!options_.raw_csv && table.GuardFormulas() && !std::exchange(has_guarded_cells_, true)) {
     Remark(

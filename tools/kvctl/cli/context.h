@@ -6,12 +6,14 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "quorate/client.h"
 #include "tools/kvctl/cli/command_error.h"
 #include "tools/kvctl/cli/settings.h"
 #include "tools/kvctl/output/encoding.h"
 #include "tools/kvctl/output/json.h"
+#include "tools/kvctl/output/rows.h"
 #include "tools/kvctl/output/table.h"
 
 namespace quorate::kvctl {
@@ -49,6 +51,12 @@ class Context {
   // Prints a result in the chosen format. jsonl prints a line for each element of json[list], or
   // the whole object if `list` is empty.
   void Print(const Table& table, const Json& json, std::string_view list = {});
+  // Prints a result whose JSON is {list: rows}.
+  void PrintRows(const Rows& rows, const std::string& list);
+  // Prints a result of one row, whose JSON is one object.
+  void PrintRow(std::vector<std::string> columns, const std::vector<RowField>& fields);
+  // Formats a size with its unit for people, and as a number for programs.
+  [[nodiscard]] std::string SizeCell(uint64_t bytes) const;
   // All of --output csv goes through this, so that no spreadsheet runs a user's text.
   void PrintCsv(Table table, bool head);
   // On a terminal, Write escapes control characters. WriteRaw is for colours and cursor movements.

@@ -100,9 +100,7 @@ absl::Status SaveConfig(Context& context, const Config& config, const std::strin
   const auto found = config.contexts.find(name);
   Table table = ContextTable(config);
   if (found == config.contexts.end()) {
-    Table removed({"context", "removed"});
-    removed.Add({name, "yes"});
-    context.Print(removed, {{"name", name}, {"removed", true}});
+    context.PrintRow({"context", "removed"}, {{"name", name, "context"}, {"removed", true}});
     return absl::OkStatus();
   }
   AddRow(config, name, found->second, &table);
@@ -137,17 +135,16 @@ absl::Status RunContextUse(Context& context, const ContextFlags& flags) {
 
 absl::Status RunContextShow(Context& context) {
   const GlobalOptions& options = context.options();
-  Table table({"setting", "value", "from"});
-  Json settings = Json::array();
+  Rows rows({"setting", "value", "from"});
   for (const SettingOrigin& origin : options.origins) {
     const std::string from = origin.from == "context" ? "context " + options.context : origin.from;
-    table.Add({origin.name, origin.value, from});
-    settings.push_back({{"setting", origin.name}, {"value", origin.value}, {"from", origin.from}});
+    rows.Add(
+        {{"setting", origin.name}, {"value", origin.value}, {"from", origin.from, "from", from}});
   }
-  context.Print(table,
+  context.Print(rows.table(),
                 {{"context", options.context.empty() ? Json() : Json(options.context)},
                  {"file", options.config_file},
-                 {"settings", std::move(settings)}},
+                 {"settings", rows.json()}},
                 "settings");
   return absl::OkStatus();
 }

@@ -13,12 +13,10 @@ namespace quorate::kvctl {
 namespace {
 
 absl::Status RunVersion(Context& context) {
-  Table table({"version"});
-  table.Add({QUORATE_VERSION});
   if (context.format() == Format::kTable || context.format() == Format::kPlain) {
     context.Write("kvctl " QUORATE_VERSION "\n");
   } else {
-    context.Print(table, {{"version", QUORATE_VERSION}});
+    context.PrintRow({"version"}, {{"version", QUORATE_VERSION}});
   }
   return absl::OkStatus();
 }

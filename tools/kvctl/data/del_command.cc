@@ -72,9 +72,7 @@ absl::Status RunDeletePrefix(Context& context, const DataFlags& flags) {
                                 : fmt::format("deleted {}\n", Counted(deleted, "key")));
     return status;
   }
-  Table table({"counted", "deleted"});
-  table.Add({fmt::to_string(count), fmt::to_string(deleted)});
-  context.Print(table, {{"counted", count}, {"deleted", deleted}});
+  context.PrintRow({"counted", "deleted"}, {{"counted", count}, {"deleted", deleted}});
   return status;
 }
 

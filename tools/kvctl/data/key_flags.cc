@@ -111,19 +111,15 @@ absl::Status RunWrite(Context& context, const DataFlags& flags,
 absl::Status FinishWrite(Context& context, const client::WriteResult& result,
                          const std::vector<std::pair<std::string, Json>>& columns, bool receipt) {
   RETURN_IF_ERROR(context.Check(result, receipt));
-  Json json = {{"version", result.version.ToHex()}};
   std::vector<std::string> head = {"version"};
-  std::vector<std::string> row = {result.version.ToHex()};
+  std::vector<RowField> fields = {{"version", result.version.ToHex()}};
   for (const auto& [name, value] : columns) {
-    json[name] = value;
     head.push_back(name);
-    row.push_back(value.is_boolean() ? (value.get<bool>() ? "yes" : "no") : value.dump());
+    fields.push_back({name, value});
   }
-  Table table(std::move(head));
-  table.Add(std::move(row));
   if (receipt && context.json()) {
-    json["receipt"] = ReceiptJson(result.receipt);
-    json["attempts"] = result.attempts;
+    fields.push_back({"receipt", ReceiptJson(result.receipt)});
+    fields.push_back({"attempts", result.attempts});
   } else if (receipt) {
     PrintReceipt(result.receipt, result.attempts);
   }
@@ -132,7 +128,7 @@ absl::Status FinishWrite(Context& context, const client::WriteResult& result,
                   : result.existed           ? "deleted\n"
                                              : "there was no such key\n");
   } else {
-    context.Print(table, json);
+    context.PrintRow(std::move(head), fields);
   }
   return absl::OkStatus();
 }

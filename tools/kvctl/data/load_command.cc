@@ -168,15 +168,12 @@ LoadSummary Load::Run() {
 void PrintSummary(Context& context, const LoadSummary& summary, double seconds) {
   const auto gap_ms =
       std::chrono::duration_cast<std::chrono::milliseconds>(summary.longest_gap).count();
-  Table table({"acknowledged", "unknown", "refused", "longest_gap_ms", "seconds"});
-  table.Add({fmt::to_string(summary.acknowledged), fmt::to_string(summary.unknown),
-             fmt::to_string(summary.refused), fmt::to_string(gap_ms),
-             fmt::format("{:.1f}", seconds)});
-  context.Print(table, {{"acknowledged", summary.acknowledged},
-                        {"unknown", summary.unknown},
-                        {"refused", summary.refused},
-                        {"longest_gap_ms", gap_ms},
-                        {"seconds", seconds}});
+  context.PrintRow({"acknowledged", "unknown", "refused", "longest_gap_ms", "seconds"},
+                   {{"acknowledged", summary.acknowledged},
+                    {"unknown", summary.unknown},
+                    {"refused", summary.refused},
+                    {"longest_gap_ms", gap_ms},
+                    {"seconds", seconds, "seconds", fmt::format("{:.1f}", seconds)}});
 }
 
 absl::Status RunLoad(Context& context, LoadFlags flags) {

@@ -27,12 +27,10 @@ absl::Status RunCount(Context& context, ScanFlags flags) {
   uint64_t count = 0;
   RETURN_IF_ERROR(scanner.Open(/*newest=*/false));
   RETURN_IF_ERROR(scanner.Count(&count));
-  Table table({"count"});
-  table.Add({fmt::to_string(count)});
   if (context.json() || context.format() == Format::kCsv) {
-    context.Print(table, {{"count", count}});
+    context.PrintRow({"count"}, {{"count", count}});
   } else {
-    context.Write(table.Tabbed(/*head=*/false));
+    context.Write(fmt::format("{}\n", count));
   }
   return absl::OkStatus();
 }

@@ -199,29 +199,27 @@ absl::Status Demo::Load() {
 
 void Demo::Print() {
   const auto variables = VariablesFor(cluster_.endpoints(), cluster_.credentials());
-  Table table({"node", "address", "metrics", "pid", "log"});
-  Json nodes = Json::array();
+  Rows rows({"node", "address", "metrics", "pid", "log"});
   for (size_t i = 0; i < cluster_.nodes().size(); ++i) {
     const DemoNode& node = cluster_.nodes()[i];
     const std::string metrics =
         fmt::format("http{}://{}/metrics", flags_.secure ? "s" : "", node.http_address);
-    table.Add({fmt::to_string(i + 1), node.address, metrics, fmt::to_string(node.process.pid()),
-               node.log});
-    nodes.push_back({{"address", node.address},
-                     {"peer_address", node.peer_address},
-                     {"http_address", node.http_address},
-                     {"metrics", metrics},
-                     {"pid", node.process.pid()},
-                     {"data_dir", node.data_dir},
-                     {"log", node.log}});
+    rows.Add({{"address", node.address},
+              {"peer_address", node.peer_address},
+              {"http_address", node.http_address},
+              {"metrics", metrics},
+              {"pid", node.process.pid()},
+              {"data_dir", node.data_dir},
+              {"log", node.log},
+              TableOnly("node", fmt::to_string(i + 1))});
   }
   Json json = {{"folder", cluster_.directory()}, {"endpoints", cluster_.endpoints()},
                {"environment", variables},       {"keyspace", kKeyspace},
-               {"records", kRecords.size()},     {"nodes", std::move(nodes)}};
+               {"records", kRecords.size()},     {"nodes", rows.json()}};
   if (lab_ != nullptr) {
     json["console"] = lab_->url();
   }
-  context_.Print(table, json);
+  context_.Print(rows.table(), json);
   std::fflush(stdout);  // a program that reads this waits for it
   std::string exports;
   for (const auto& [name, value] : variables) {

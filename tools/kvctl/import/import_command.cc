@@ -57,19 +57,20 @@ double SecondsSince(SteadyClock::time_point begin) {
 
 void PrintSummary(Context& context, const ImportCounts& counts, double seconds, bool if_absent) {
   const double rate = seconds > 0 ? static_cast<double>(counts.records) / seconds : 0;
-  Table table(
-      {"records", "bytes", "seconds", "records_per_second", "unknown", "refused", "skipped"});
-  table.Add({fmt::to_string(counts.records), fmt::to_string(counts.bytes),
-             fmt::format("{:.1f}", seconds), fmt::format("{:.0f}", rate),
-             fmt::to_string(counts.unknown), fmt::to_string(counts.refused),
-             fmt::to_string(counts.skipped)});
-  Json json = {{"records", counts.records}, {"bytes", counts.bytes},
-               {"seconds", seconds},        {"records_per_second", rate},
-               {"unknown", counts.unknown}, {"refused", counts.refused}};
+  std::vector<std::string> columns = {"records", "bytes",  "seconds", "records_per_second",
+                                      "unknown", "refused"};
+  std::vector<RowField> fields = {
+      {"records", counts.records},
+      {"bytes", counts.bytes},
+      {"seconds", seconds, "seconds", fmt::format("{:.1f}", seconds)},
+      {"records_per_second", rate, "records_per_second", fmt::format("{:.0f}", rate)},
+      {"unknown", counts.unknown},
+      {"refused", counts.refused}};
   if (if_absent) {
-    json["skipped"] = counts.skipped;
+    columns.emplace_back("skipped");
+    fields.push_back({"skipped", counts.skipped});
   }
-  context.Print(if_absent ? table : table.Without("skipped"), json);
+  context.PrintRow(std::move(columns), fields);
 }
 
 void PrintNotes(const Context& context, const ImportInput& input) {

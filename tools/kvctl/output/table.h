@@ -17,6 +17,7 @@ class Table {
 
   explicit Table(std::vector<std::string> columns) : columns_(std::move(columns)) {}
 
+  [[nodiscard]] const std::vector<std::string>& columns() const { return columns_; }
   void Add(std::vector<std::string> row, Mark mark = Mark::kNone) {
     rows_.push_back(std::move(row));
     marks_.push_back(mark);
