@@ -11,13 +11,13 @@ import itertools
 import json
 import pathlib
 import random
-import shutil
 import socket
 import subprocess
 import sys
 import threading
 
 import cluster
+import conda_forge
 import wired
 from cluster import CANNOT_SERVE, DONE, NOT_FOUND, PATIENCE_S, REFUSED
 
@@ -215,12 +215,8 @@ class S3Test(cluster.ClusterTest):
 
 
 def missing_capability():
-    if not (PROGRAMS / "installed").exists():
-        if not shutil.which("micromamba"):
-            return "micromamba, to install rclone"
-        subprocess.run(["micromamba", "create", "--yes", "--quiet", "--prefix", PROGRAMS, "--override-channels",
-                        "--channel", "conda-forge", "rclone=1.73"], timeout=1800, check=True)
-        (PROGRAMS / "installed").touch()
+    if not conda_forge.install(PROGRAMS, "rclone=1.73"):
+        return "micromamba, to install rclone"
     wired.isolate()
     return "" if wired.is_inside() else "network-namespaces"
 

@@ -5,9 +5,9 @@ It needs root, and micromamba to install Kubernetes and Helm into build/kubernet
 QUORATE_BIN names the directory of kvd and kvctl. Exit codes: 0 passed, 1 failed, 77 cannot run here.
 """
 
+import importlib
 import os
 import pathlib
-import shutil
 import subprocess
 import sys
 import tempfile
@@ -20,17 +20,16 @@ PACKAGES = ("kubernetes-server=1.34", "kubernetes-client=1.34", "kubernetes-helm
 UNSHARE = ("unshare", "--net", "--mount", "--pid", "--fork", "--mount-proc", "--kill-child")
 SECONDS_MAX = 1800
 
+sys.path.append(str(HERE.parent / "integration"))
+conda_forge = importlib.import_module("conda_forge")
+
 
 def missing_capability() -> str:
     probe = [*UNSHARE, "sh", "-c", "ip link add pods type bridge && ip link add type veth"]
     if os.geteuid() != 0 or subprocess.run(probe, capture_output=True, check=False).returncode != 0:
         return "network-namespaces, as root"
-    if not (PROGRAMS / "installed").exists():
-        if not shutil.which("micromamba"):
-            return "micromamba, to install Kubernetes and Helm"
-        subprocess.run(["micromamba", "create", "--yes", "--quiet", "--prefix", str(PROGRAMS), "--override-channels",
-                        "--channel", "conda-forge", *PACKAGES], timeout=SECONDS_MAX, check=True)
-        (PROGRAMS / "installed").touch()
+    if not conda_forge.install(PROGRAMS, *PACKAGES):
+        return "micromamba, to install Kubernetes and Helm"
     return ""
 
 

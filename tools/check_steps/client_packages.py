@@ -7,6 +7,7 @@ It needs micromamba to install conda-forge's newest gRPC and protobuf into build
 Exit codes: 0 passed, 1 failed, 77 all but that passed.
 """
 
+import importlib
 import os
 import pathlib
 import shutil
@@ -18,9 +19,13 @@ import doc_commands
 
 ROOT = doc_commands.ROOT
 CONDA = ROOT / "build" / "conda-python"
+CONDA_PACKAGES = ("python>=3.13", "grpcio", "protobuf", "pip", "setuptools", "gevent", "gunicorn", "uvicorn", "pytest")
 SECONDS_MAX = 1800
 NEW_VENV = "/usr/bin/python3 -m venv --system-site-packages venv; . venv/bin/activate"
 EXAMPLE_OUTPUT = ("ready", "put account/anna …", "put account/shop …")
+
+sys.path.append(str(ROOT / "tests" / "integration"))
+conda_forge = importlib.import_module("conda_forge")
 
 
 def run(*command: object, cwd: pathlib.Path, **environment: str) -> str:
@@ -61,11 +66,6 @@ def install_as_shown(home: pathlib.Path, page: str, preparation: str) -> list[pa
 
 def test_with_conda(home: pathlib.Path) -> None:
     python = CONDA / "bin/python"
-    if not (CONDA / "bin/gunicorn").exists():
-        shutil.rmtree(CONDA, ignore_errors=True)
-        run("micromamba", "create", "--yes", "--quiet", "--prefix", CONDA, "--override-channels", "--channel",
-            "conda-forge", "python>=3.13", "grpcio", "protobuf", "pip", "setuptools", "gevent", "gunicorn", "uvicorn",
-            "pytest", cwd=home)
     new_checkout(home / "quorate")
     run(python, "-m", "pip", "install", "--no-index", "--no-build-isolation", "--no-deps", "--force-reinstall",
         home / "quorate/client/python", cwd=home)
@@ -88,7 +88,7 @@ def main() -> int:
             run(ROOT / "client/node/node_modules/.bin/tsc", "--noEmit", "--strict", "--module", "node16", "--target",
                 "es2022", "--types", "node", "typed.mts", cwd=directory)
         run("/usr/bin/python3", "-B", ROOT / "tests/integration/web_servers_test.py", cwd=home)
-        if not (CONDA.exists() or shutil.which("micromamba")):
+        if not conda_forge.install(CONDA, *CONDA_PACKAGES):
             print("missing capability: micromamba, for the newest gRPC; the packages passed with Debian's")
             return 77
         test_with_conda(home)

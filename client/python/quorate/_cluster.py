@@ -85,8 +85,7 @@ class Cluster:
         self.is_closed = False
         self.id = 0
         self._endpoints, self._credentials, self._discover = endpoints, credentials, discover
-        self.process = 0  # that the connections belong to
-        self._owner: object = None  # locks are useless after a fork, and after gevent has replaced the threads
+        self._owner = (0, False)  # locks are useless after a fork, and after gevent has replaced the threads
         self._nodes: dict[str, Node] = {}
         self._inherited: list[Node] = []
         self._first_use: dict[object, threading.Lock] = {}  # by owner
@@ -131,7 +130,11 @@ class Cluster:
         self._refresh_at = now() + _REFRESH_SECONDS
         self._client_id, self._sequence = os.urandom(16), 0
         self._time_ahead_us: float | None = None  # of the local clock; it only grows
-        self.process = os.getpid()
+
+    @property
+    def process(self) -> int:
+        """The process that the connections belong to."""
+        return self._owner[0]
 
     @property
     def size(self) -> int:

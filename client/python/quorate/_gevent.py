@@ -35,7 +35,7 @@ def note_main_hub() -> None:
 
 
 def is_in_other_thread() -> bool:
-    return has_greenlets() and sys.platform == "linux" and threading.get_native_id() != os.getpid()
+    return sys.platform == "linux" and threading.get_native_id() != os.getpid()
 
 
 def run_in_main_thread(work: Callable[[], Any]) -> Any:

@@ -37,9 +37,10 @@ def process_guard() -> Callable[[], None]:
 
 
 def finish(work: Any) -> Any:
-    if is_in_other_thread():
-        return run_in_main_thread(lambda: finish(work))
-    note_main_hub()
+    if has_greenlets():
+        if is_in_other_thread():
+            return run_in_main_thread(lambda: finish(work))
+        note_main_hub()
     try:
         work.send(None)
     except StopIteration as stop:
