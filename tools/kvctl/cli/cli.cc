@@ -330,6 +330,8 @@ class Parser {
     app.footer(footer);
     if (command.hidden) {
       app.group("");
+    } else if (!command.heading.empty()) {
+      app.group(command.heading);
     }
     return info;
   }
@@ -388,9 +390,28 @@ bool WantsJson(const TypedLine& typed, const absl::StatusOr<GlobalOptions>& opti
 Command AllCommands() {
   Command root{.name = "kvctl",
                .help = "The Quorate command line. Exit codes and output formats: kvctl man"};
-  for (AddCommandFunction* add : kCommands) {
-    add(root);
-  }
+  const auto add = [&root](const char* heading, std::initializer_list<AddCommandFunction*> group) {
+    for (AddCommandFunction* add_command : group) {
+      add_command(root);
+    }
+    for (Command& command : root.commands) {
+      if (command.heading.empty()) {
+        command.heading = heading;
+      }
+    }
+  };
+  add("Cluster",
+      {AddInitCommand, AddStatusCommand, AddHealthCommand, AddTasksCommand, AddTopCommand,
+       AddConsoleCommand, AddNodeCommand, AddClusterCommand, AddBalanceCommand, AddWhatIfCommand});
+  add("Keyspaces", {AddKeyspaceCommand, AddStalenessCommands, AddPartitionCommand, AddRepairCommand,
+                    AddConflictsCommand});
+  add("Keys", {AddPutCommand, AddGetCommand, AddDelCommand, AddIncrCommand, AddTouchCommand,
+               AddBatchCommand, AddScanCommand, AddWatchCommand, AddLockCommand});
+  add("Bulk data and backups",
+      {AddImportCommand, AddExportCommand, AddBackupCommand, AddRestoreCommand, AddLoadCommand});
+  add("Security and quotas", {AddCertCommand, AddUserCommand, AddAuthCommand, AddQuotaCommand});
+  add("Tools",
+      {AddContextCommand, AddDemoCommand, AddShellCommand, AddVersionCommand, AddHelpCommand});
   return root;
 }
 

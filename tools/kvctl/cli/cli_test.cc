@@ -254,6 +254,12 @@ TEST(CommandTableTest, AHiddenCommandParsesButIsNotListed) {
   EXPECT_THAT(HelpText({}), AllOf(HasSubstr("\n  auth "), Not(HasSubstr("\n  names "))));
 }
 
+TEST(CommandTableTest, OnlyTheTopLevelHelpGroupsItsCommands) {
+  EXPECT_THAT(HelpText({}), AllOf(HasSubstr("\nCluster:\n  init "), HasSubstr("\nKeys:\n  put "),
+                                  Not(HasSubstr("Subcommands:"))));
+  EXPECT_THAT(HelpText({"node"}), Not(HasSubstr("Cluster:")));
+}
+
 TEST(CommandTableTest, AnEmptyFileNameIsAccepted) {
   EXPECT_TRUE(CheckCommandLine({"get", "t", "k", "--session-file", ""}).ok());
   EXPECT_TRUE(CheckCommandLine({"token", "create", "anna", "--save", ""}).ok());

@@ -117,8 +117,9 @@ struct Command {
   std::string name;
   std::string help;
   std::vector<Example> examples{};
-  bool offline = false;  // it takes no settings from a context
-  bool hidden = false;   // it works, but help, completion and the man page do not list it
+  std::string heading{};  // under which the help lists a top-level command
+  bool offline = false;   // it takes no settings from a context
+  bool hidden = false;    // it works, but help, completion and the man page do not list it
   std::function<absl::Status(Context&)> run{};
   std::list<Option> options{};
   std::list<Command> commands{};

@@ -1,4 +1,5 @@
 // The list of commands. Each function is defined in its *_command.cc, beside the handler.
+// AllCommands in cli.cc gives the top-level ones their place in the help.
 #ifndef TOOLS_KVCTL_CLI_COMMANDS_H_
 #define TOOLS_KVCTL_CLI_COMMANDS_H_
 
@@ -18,19 +19,6 @@ AddCommandFunction AddInitCommand, AddStatusCommand, AddHealthCommand, AddTasksC
     AddPartitionUnpinCommand, AddClusterSetCommand, AddBalanceCommand, AddWhatIfCommand,
     AddBackupCommand, AddRestoreCommand, AddKeyspaceCloneCommand, AddKeyspaceDropCommands,
     AddTopCommand, AddStalenessCommands, AddConsoleCommand;
-
-// The top-level commands, in the order in which help lists them.
-inline constexpr AddCommandFunction* kCommands[] = {
-    AddInitCommand,      AddStatusCommand,     AddHealthCommand,    AddTasksCommand,
-    AddTopCommand,       AddConsoleCommand,    AddVersionCommand,   AddNodeCommand,
-    AddClusterCommand,   AddBalanceCommand,    AddWhatIfCommand,    AddContextCommand,
-    AddKeyspaceCommand,  AddStalenessCommands, AddPartitionCommand, AddRepairCommand,
-    AddConflictsCommand, AddPutCommand,        AddGetCommand,       AddDelCommand,
-    AddIncrCommand,      AddTouchCommand,      AddBatchCommand,     AddScanCommand,
-    AddImportCommand,    AddExportCommand,     AddBackupCommand,    AddRestoreCommand,
-    AddLoadCommand,      AddWatchCommand,      AddLockCommand,      AddCertCommand,
-    AddUserCommand,      AddAuthCommand,       AddQuotaCommand,     AddDemoCommand,
-    AddShellCommand,     AddHelpCommand};
 
 }  // namespace quorate::kvctl
 
