@@ -112,57 +112,66 @@ class Holdings {
 };
 
 // The worst first.
-enum class Lack : uint8_t { kAll, kMajority, kOwners, kLeader, kRoom, kSome, kSnapshot, kNothing };
+enum class Shortage : uint8_t {
+  kAll,
+  kMajority,
+  kOwners,
+  kLeader,
+  kRoom,
+  kSome,
+  kSnapshot,
+  kNothing
+};
 
-Lack LackWith(size_t sound, const client::Policy& policy, const client::Partition& partition,
-              const Holdings& holdings) {
+Shortage ShortageWith(size_t sound, const client::Policy& policy,
+                      const client::Partition& partition, const Holdings& holdings) {
   if (sound == 0) {
-    return Lack::kAll;
+    return Shortage::kAll;
   }
   if (policy.replication == client::Replication::kRaft) {
     if (2 * sound <= partition.replicas.size()) {
-      return Lack::kMajority;
+      return Shortage::kMajority;
     }
     if (holdings.LacksLeader(partition)) {
-      return Lack::kLeader;
+      return Shortage::kLeader;
     }
   } else if (policy.on_partition != client::OnPartition::kSloppy &&
              sound < std::max(client::OwnersIn(policy.read_quorum, policy.replicas),
                               client::OwnersIn(policy.write_quorum, policy.replicas))) {
-    return Lack::kOwners;
+    return Shortage::kOwners;
   }
   if (sound < policy.replicas) {
-    return Lack::kSome;
+    return Shortage::kSome;
   }
-  return holdings.AwaitsSnapshot(partition) ? Lack::kSnapshot : Lack::kNothing;
+  return holdings.AwaitsSnapshot(partition) ? Shortage::kSnapshot : Shortage::kNothing;
 }
 
 // Replicas on exhausted disks still vote and have their data, so they call for no recovery.
-Lack LackOf(const client::Policy& policy, const client::Partition& partition,
-            const Holdings& holdings) {
+Shortage ShortageOf(const client::Policy& policy, const client::Partition& partition,
+                    const Holdings& holdings) {
   const auto lack = [&](bool needs_room) {
-    return LackWith(holdings.SoundOf(partition, needs_room), policy, partition, holdings);
+    return ShortageWith(holdings.SoundOf(partition, needs_room), policy, partition, holdings);
   };
-  return std::min(lack(/*needs_room=*/false), std::max(lack(/*needs_room=*/true), Lack::kRoom));
+  return std::min(lack(/*needs_room=*/false), std::max(lack(/*needs_room=*/true), Shortage::kRoom));
 }
 
-std::string LackText(Lack lack, size_t count) {
+std::string ShortageText(Shortage lack, size_t count) {
   const std::string partitions = Counted(count, "partition");
   switch (lack) {
-    case Lack::kAll:
+    case Shortage::kAll:
       return fmt::format("NO REPLICA answers for {}", partitions);
-    case Lack::kMajority:
+    case Shortage::kMajority:
       return fmt::format("NO MAJORITY, and so no leader, for {}", partitions);
-    case Lack::kOwners:
+    case Shortage::kOwners:
       return fmt::format("TOO FEW OWNERS for the quorums of {}", partitions);
-    case Lack::kLeader:
+    case Shortage::kLeader:
       return fmt::format("NO LEADER just now for {}", partitions);
-    case Lack::kRoom:
+    case Shortage::kRoom:
       return fmt::format("NO DISK SPACE for any write to {}", partitions);
-    case Lack::kSnapshot:
+    case Shortage::kSnapshot:
       return fmt::format("a replica waits for a snapshot in {}", partitions);
-    case Lack::kSome:
-    case Lack::kNothing:
+    case Shortage::kSome:
+    case Shortage::kNothing:
       break;
   }
   return partitions + " short of replicas";
@@ -170,13 +179,13 @@ std::string LackText(Lack lack, size_t count) {
 
 void AddPartitionFindings(const NodeStatuses& answers, std::vector<Finding>* findings) {
   const Holdings holdings(answers);
-  std::map<std::pair<bool /*hidden*/, Lack>, std::vector<std::string>> lacking;
+  std::map<std::pair<bool /*hidden*/, Shortage>, std::vector<std::string>> lacking;
   for (const auto& keyspace : answers.state.keyspaces) {
     const bool is_hidden = answers.hidden.contains(keyspace.name);
     for (const auto& partition : keyspace.partitions) {
       // Each copy and each restore begins with partitions that have no leader yet.
-      if (const Lack lack = LackOf(keyspace.policy, partition, holdings);
-          lack != Lack::kNothing && (lack != Lack::kLeader || !is_hidden)) {
+      if (const Shortage lack = ShortageOf(keyspace.policy, partition, holdings);
+          lack != Shortage::kNothing && (lack != Shortage::kLeader || !is_hidden)) {
         lacking[{is_hidden, lack}].push_back(
             fmt::format("{}/{}", keyspace.name, partition.partition));
       }
@@ -185,9 +194,9 @@ void AddPartitionFindings(const NodeStatuses& answers, std::vector<Finding>* fin
   for (const auto& [kind, names] : lacking) {
     const auto [is_hidden, lack] = kind;  // no client misses a hidden one
     findings->push_back(
-        {lack >= Lack::kSome || is_hidden ? Health::kDegraded : Health::kUnavailable,
+        {lack >= Shortage::kSome || is_hidden ? Health::kDegraded : Health::kUnavailable,
          fmt::format("{}{}: {}", is_hidden ? "in hidden keyspaces, " : "",
-                     LackText(lack, names.size()),
+                     ShortageText(lack, names.size()),
                      FirstOf(names, kPartitionsNamed, names.size()))});
   }
 }

@@ -386,9 +386,10 @@ void BackupWriter::ReportSaved(const Manifest& manifest) {
     return;
   }
   reported_at_ = link_->Now();
-  if (const auto told = reader_->Register(current, /*end=*/!options_.follow_for); !told.ok()) {
+  if (const auto reported = reader_->Register(current, /*end=*/!options_.follow_for);
+      !reported.ok()) {
     link_->options().notify("unreported", "the snapshot is saved, but the cluster was not told: " +
-                                              std::string(told.status().message()));
+                                              std::string(reported.status().message()));
   }
 }
 

@@ -10,14 +10,15 @@
 namespace quorate::kvctl {
 namespace {
 
-struct Said {
+struct SettingValue {
   std::string value;
-  std::string from;   // as in SettingOrigin; empty: nobody said anything
+  std::string from;   // as in SettingOrigin; empty: it was not set
   std::string where;  // for errors: "--timeout", "KVCTL_TIMEOUT"
 };
 
-Said FromFlagOrEnvironment(const std::string& name, const std::map<std::string, std::string>& flags,
-                           const Environment& environment) {
+SettingValue FromFlagOrEnvironment(const std::string& name,
+                                   const std::map<std::string, std::string>& flags,
+                                   const Environment& environment) {
   if (const auto flag = flags.find("--" + name); flag != flags.end()) {
     return {flag->second, "flag", "--" + name};
   }
@@ -33,7 +34,7 @@ absl::Status Refuse(const std::string& what) { return absl::InvalidArgumentError
 // The context in use, empty settings without one.
 absl::StatusOr<Settings> FindContext(const std::map<std::string, std::string>& flags,
                                      const Environment& environment, GlobalOptions* options) {
-  const Said wanted = FromFlagOrEnvironment("context", flags, environment);
+  const SettingValue wanted = FromFlagOrEnvironment("context", flags, environment);
   const bool file_named = !FromFlagOrEnvironment("config", flags, environment).from.empty();
   auto config = options->config_file.empty() ? absl::NotFoundError("no file of contexts is known")
                                              : ReadConfig(options->config_file);
@@ -84,8 +85,9 @@ std::string VariableOf(std::string name) {
 
 std::string ConfigPath(const std::map<std::string, std::string>& flags,
                        const Environment& environment) {
-  if (const Said said = FromFlagOrEnvironment("config", flags, environment); !said.from.empty()) {
-    return said.value;
+  if (const SettingValue given = FromFlagOrEnvironment("config", flags, environment);
+      !given.from.empty()) {
+    return given.value;
   }
   // The standard has relative paths ignored.
   if (const std::string xdg = environment("XDG_CONFIG_HOME"); xdg.starts_with('/')) {
@@ -102,19 +104,19 @@ absl::StatusOr<GlobalOptions> ResolveSettings(const std::map<std::string, std::s
   ASSIGN_OR_RETURN(auto context,
                    use_context ? FindContext(flags, environment, &options) : Settings());
   for (const SettingInfo& setting : SettingTable()) {
-    Said said = FromFlagOrEnvironment(setting.name, flags, environment);
+    SettingValue given = FromFlagOrEnvironment(setting.name, flags, environment);
     if (const auto value = context.find(setting.name);
-        said.from.empty() && value != context.end()) {
-      said = {value->second, "context", "context " + options.context};
+        given.from.empty() && value != context.end()) {
+      given = {value->second, "context", "context " + options.context};
     }
-    if (said.from.empty()) {
+    if (given.from.empty()) {
       options.origins.push_back({setting.name, setting.standard, "default"});
       continue;
     }
-    if (const auto status = ApplySetting(setting.name, said.value, &options); !status.ok()) {
-      return Refuse(fmt::format("{}: {}", said.where, std::string(status.message())));
+    if (const auto status = ApplySetting(setting.name, given.value, &options); !status.ok()) {
+      return Refuse(fmt::format("{}: {}", given.where, std::string(status.message())));
     }
-    options.origins.push_back({setting.name, said.value, said.from});
+    options.origins.push_back({setting.name, given.value, given.from});
   }
   if (options.credentials.ca_file == kNoAuthority) {
     options.credentials = {};
