@@ -69,12 +69,12 @@ void PrintClusterRecovery(Context& context, const ClusterRecoverFlags& flags,
       "(keyspaces, moves, nodes) are lost; this step deletes no keys or values.",
       result.changed && !flags.dry_run ? "was recovered" : state, survivor, result.line));
   if (!result.missing_nodes.empty()) {
-    context.Remark(
-        fmt::format("Missing: node {}. One that returns takes the new line, unless the lost "
-                    "changes gave or took replicas of it: then it is not ready, and deletes "
-                    "nothing. Either kvctl cluster recover --node goes on from its state instead, "
-                    "or it is wiped once its partitions are whole without it, one node at a time.",
-                    fmt::join(result.missing_nodes, ", ")));
+    context.Remark(fmt::format(
+        "Missing: node {}. A missing node rejoins by itself, unless the lost changes moved "
+        "replicas to or from it. In that case it stays not ready and deletes nothing. Then either "
+        "recover from its state with kvctl cluster recover --node, or wipe it once its partitions "
+        "have all their replicas elsewhere, one node at a time.",
+        fmt::join(result.missing_nodes, ", ")));
   }
   for (const std::string& step : steps) {
     context.Remark("next: " + step);

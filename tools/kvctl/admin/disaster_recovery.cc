@@ -124,8 +124,8 @@ class DisasterRecovery {
     // The losses must be listed by the state that goes on.
     if (nodes_.StatusOf(survivor.node_id)->epoch != nodes_.state.epoch) {
       return Refuse(kExitRefused, "OTHER_STATE",
-                    fmt::format("node {} has another cluster state than the node that was "
-                                "asked: name it alone in --endpoints",
+                    fmt::format("node {} has a different cluster state than the node that was "
+                                "asked: repeat this with only its address in --endpoints",
                                 survivor.node_id));
     }
     if (!Succeeded(RecoverClusterAt(link_, nodes_, survivor.node_id, /*dry_run=*/true))) {

@@ -87,7 +87,7 @@ void PrintChange(Context& context, const client::KeyspaceInfo& keyspace,
   table.Add({keyspace.name, "state",
              keyspace.change ? WaitingText(keyspace)
              : to_resize > 0 ? Counted(to_resize, "partition") + " left to change"
-                             : "through"});
+                             : "complete"});
   Json json = {{"name", keyspace.name},
                {"changed", changed},
                {"gained", explained.gained},

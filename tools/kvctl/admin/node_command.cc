@@ -121,12 +121,13 @@ absl::Status RunNodeSettings(Context& context, client::Client* client,
     return context.Check(answer);
   }
   if (node_id != 0 && answer.node.node_id != node_id) {
-    return CommandError(kExitUnreachable, "unreachable",
-                        fmt::format("node {} answers at its address", answer.node.node_id));
+    return CommandError(
+        kExitUnreachable, "unreachable",
+        fmt::format("node {} answers at the address of node {}", answer.node.node_id, node_id));
   }
   if (answer.node.settings.empty()) {
     return CommandError(kExitRefused, "not-available-yet",
-                        "the node runs an earlier version, which does not report them");
+                        "the node runs an earlier version, which does not report its settings");
   }
   return PrintSettings(context, answer.node, names_node ? flags.part : flags.node);
 }

@@ -354,10 +354,11 @@ std::string LeftAt(const NodeStatuses& answers, uint64_t node_id) {
     return std::string(kSilentNode);
   }
   if (status->hints_uncounted) {
-    return "no replicas left; it still counts the writes that it keeps for others";
+    return "no replicas left; it still counts the hints that it holds for other nodes";
   }
-  return status->hints == 0 ? ""
-                            : fmt::format("{} writes left that it keeps for others", status->hints);
+  return status->hints == 0
+             ? ""
+             : fmt::format("{} writes left to hand over to other nodes", status->hints);
 }
 
 std::string BlockerOf(Context& context, client::Client* client,

@@ -166,9 +166,9 @@ absl::Status RunTransferLeader(Context& context, client::Client* client, const M
   RETURN_IF_ERROR(context.Check(state));
   const client::Partition* partition = FindPartition(state.state, flags.keyspace, flags.partition);
   if (partition == nullptr) {
-    return CommandError(
-        kExitNotFound, "KEYSPACE_NOT_FOUND",
-        fmt::format("no partition {} of a keyspace {}", flags.partition, flags.keyspace));
+    return CommandError(kExitNotFound, "KEYSPACE_NOT_FOUND",
+                        fmt::format("there is no partition {} in a keyspace named {}",
+                                    flags.partition, flags.keyspace));
   }
   const auto result =
       AskLeader(context, client, state.state, *partition,
@@ -203,8 +203,8 @@ void AddPartitionMoveCommands(Command& partition) {
   transfer.Argument("KEYSPACE", &flags.keyspace);
   transfer.Argument("PARTITION", &flags.partition);
   transfer.Flag("--to NODE", &flags.to, "the new leader").required = true;
-  transfer.examples = {{"kvctl partition transfer-leader orders 3 --to 2",
-                        "node 2 leads until leadership next changes"}};
+  transfer.examples = {
+      {"kvctl partition transfer-leader orders 3 --to 2", "node 2 leads for about ten seconds"}};
 }
 
 }  // namespace quorate::kvctl

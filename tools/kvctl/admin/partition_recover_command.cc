@@ -62,8 +62,7 @@ std::string WhyNotReadable(ClusterLink& link, const client::ClusterState& state,
   const client::ReplicaStatus* read = StatusOf(answers, node_id, survivor.status->group_id);
   if (read == nullptr) {
     return fmt::format(
-        "node {} did not read all its replicas of the keyspace in time: --timeout gives it more",
-        node_id);
+        "node {} did not read all its replicas of the keyspace in time: raise --timeout", node_id);
   }
   return read->fault.empty() ? ""
                              : fmt::format(
@@ -115,9 +114,9 @@ absl::Status RunPartitionRecover(Context& context, const RecoverFlags& flags) {
   ClusterLink link = LinkOf(context);
   const client::Partition* partition = FindPartition(nodes.state, flags.keyspace, flags.partition);
   if (partition == nullptr) {
-    return CommandError(
-        kExitNotFound, "KEYSPACE_NOT_FOUND",
-        fmt::format("no partition {} of a keyspace {}", flags.partition, flags.keyspace));
+    return CommandError(kExitNotFound, "KEYSPACE_NOT_FOUND",
+                        fmt::format("there is no partition {} in a keyspace named {}",
+                                    flags.partition, flags.keyspace));
   }
   const ReplicaStatuses answers = AskReplicasAwake(
       link, nodes.state.nodes, *FindKeyspace(nodes.state, flags.keyspace), {partition, 1});

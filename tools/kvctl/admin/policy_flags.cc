@@ -127,7 +127,10 @@ void AddPolicyFlags(Command& command, PolicyFlags& flags, bool creates) {
       }
     }
   }
-  command.Flag("--quota", Unavailable{.takes_value = true}, "");
+  command.Flag(
+      "--quota",
+      Unavailable{.takes_value = true, .why = "is not a keyspace setting; use kvctl quota set"},
+      "");
   command.Flag("--zones", Unavailable{.takes_value = true}, "");
   command.Flag("--require-fence", Unavailable{}, "");
 }

@@ -90,7 +90,7 @@ std::vector<RowField> ComparisonRow(uint64_t node, const client::RepairProgress&
           {"equal_since_ms", progress.equal_since ? Json(progress.equal_since->count()) : Json(),
            "last equal", Ago(progress)},
           {"percent", progress.percent},
-          {"keys_mended", progress.keys_mended, "keys mended"},
+          {"keys_mended", progress.keys_mended, "keys repaired"},
           {"bytes", progress.bytes},
           {"failure", progress.failure},
           TableOnly("nodes", fmt::format("{} with {}", node, progress.peer_node)),
@@ -108,7 +108,7 @@ void PrintAnswers(Context& context, const Answers& answers) {
     return std::tie(a.second->keyspace, a.second->partition, a.first, a.second->peer_node) <
            std::tie(b.second->keyspace, b.second->partition, b.first, b.second->peer_node);
   });
-  Rows rows({"keyspace", "partition", "nodes", "state", "last equal", "keys mended", "bytes"});
+  Rows rows({"keyspace", "partition", "nodes", "state", "last equal", "keys repaired", "bytes"});
   for (const auto& [node, progress] : all) {
     rows.Add(ComparisonRow(node, *progress));
   }
@@ -185,10 +185,10 @@ absl::Status RunRepairRun(Context& context, client::Client* client, const Repair
   }
   // A node that restarted meanwhile counts from 0 again.
   const uint64_t repaired = sum.keys - std::min(sum.keys, repaired_before);
-  context.PrintRow({"comparisons", "still open", "keys mended"},
+  context.PrintRow({"comparisons", "still open", "keys repaired"},
                    {{"comparisons", sum.comparisons},
                     {"open", sum.open, "still open"},
-                    {"keys_mended", repaired, "keys mended"}});
+                    {"keys_mended", repaired, "keys repaired"}});
   return absl::OkStatus();
 }
 

@@ -74,7 +74,7 @@ absl::Status AwaitCopy(Context& context, client::Client* client, kv::v1::Keyspac
 }
 
 void PrintCopy(Context& context, const Repartition& asked,
-               const kv::v1::RepartitionKeyspaceResponse& response, bool is_through) {
+               const kv::v1::RepartitionKeyspaceResponse& response, bool is_complete) {
   const std::string& name = asked.request.name();
   const kv::v1::KeyspaceCopy& copy = response.keyspace().copy();
   const bool copies = copy.target_id() != 0 || copy.cut_over();
@@ -92,14 +92,16 @@ void PrintCopy(Context& context, const Repartition& asked,
         client::PrintedText(client::PolicyOf(copy.to()).replication));
     add("replicas", copy.from().replicas(), copy.to().replicas());
   }
-  if (copies && copy.from().replication() < copy.to().replication()) {
-    explained.lost.emplace_back("older libraries never apply a write twice at the cutover");
-  }
   for (const std::string& text : explained.gained) {
     table.Add({name, "gained", text});
   }
   for (const std::string& text : explained.lost) {
     table.Add({name, "lost", text});
+  }
+  if (copies && copy.from().replication() < copy.to().replication()) {
+    table.Add({name, "warning", "older libraries may apply a write twice at the cutover"});
+    // JSON lists it among the guarantees that are lost.
+    explained.lost.emplace_back("older libraries never apply a write twice at the cutover");
   }
   if (copies) {
     table.Add({name, "copy",
@@ -111,13 +113,13 @@ void PrintCopy(Context& context, const Repartition& asked,
              asked.request.cancel() && !response.changed() ? "no copy is under way"
              : asked.dry_run                               ? "unchanged (dry run)"
              : asked.request.cancel()                      ? "cancelled"
-             : is_through                                  ? "through"
-                          : "copying; kvctl tasks shows the progress"});
+             : is_complete                                 ? "complete"
+                           : "copying; kvctl tasks shows the progress"});
   context.Print(table, {{"name", name},
                         {"changed", response.changed() && !asked.dry_run},
                         {"gained", explained.gained},
                         {"lost", explained.lost},
-                        {"through", is_through},
+                        {"through", is_complete},
                         {"bytes_to_copy", response.bytes_to_copy()},
                         {"disk_bytes_needed", response.disk_bytes_needed()}});
 }

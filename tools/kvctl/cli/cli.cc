@@ -86,8 +86,8 @@ struct OptionBinder {
   }
   CLI::Option* operator()(Unavailable flag) const {
     // CLI11 would prefix a ValidationError with the flag's name, which is empty for a hidden flag.
-    const auto refuse = [name = option.name](const auto&...) {
-      throw CLI::ConversionError(name + " is not yet available in this version");
+    const auto refuse = [message = option.name + " " + flag.why](const auto&...) {
+      throw CLI::ConversionError(message);
     };
     return (flag.takes_value ? Call<std::string>(refuse)
                              : app.add_flag_callback(option.name, refuse))

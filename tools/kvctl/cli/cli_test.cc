@@ -139,12 +139,13 @@ TEST(CommandTableTest, AWrongWordIsNamedWithTheOneThatWasMeant) {
 
 TEST(CommandTableTest, KnobsOfLaterVersionsAreRefusedByName) {
   for (const std::vector<std::string>& words :
-       {std::vector<std::string>{"keyspace", "create", "x", "--quota", "1G"},
-        {"keyspace", "alter", "x", "--zones", "a,b"},
+       {std::vector<std::string>{"keyspace", "alter", "x", "--zones", "a,b"},
         {"keyspace", "create", "x", "--require-fence"}}) {
     EXPECT_THAT(std::string(CheckCommandLine(words).message()),
                 AllOf(HasSubstr(words[3]), HasSubstr("not yet available")));
   }
+  EXPECT_THAT(std::string(CheckCommandLine({"keyspace", "create", "x", "--quota", "1G"}).message()),
+              AllOf(HasSubstr("--quota"), HasSubstr("use kvctl quota set")));
 }
 
 client::PolicyKnobs KnobsTypedAs(std::vector<std::string> words) {

@@ -24,9 +24,10 @@ struct AfterDashes {
   std::vector<std::string>* words;
 };
 
-// A reserved flag. Help omits it, and using it reports that it is not yet available.
+// A reserved flag. Help omits it, and using it is a usage error.
 struct Unavailable {
   bool takes_value = false;
+  const char* why = "is not yet available in this version";
 };
 
 // A flag or a positional argument. The setters can be chained.

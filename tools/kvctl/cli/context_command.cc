@@ -24,7 +24,7 @@ struct ContextFlags {
 absl::StatusOr<Config> LoadConfig(const Context& context) {
   const std::string& path = context.options().config_file;
   if (path.empty()) {
-    return UsageError("neither --config nor HOME says where the file of contexts is");
+    return UsageError("cannot find the file of contexts: pass --config, or set HOME");
   }
   auto read = ReadConfig(path);
   return absl::IsNotFound(read.status()) ? Config() : AsUsage(std::move(read));
