@@ -75,6 +75,11 @@ struct KeyspaceSetting {
 // The name must be in the table.
 [[nodiscard]] const KeyspaceSetting& KeyspaceSettingNamed(std::string_view name);
 
+// Returns the policy that the keyspace is changing to, or else the one that it has.
+[[nodiscard]] inline const kv::v1::KeyspacePolicy& TargetPolicy(const kv::v1::Keyspace& keyspace) {
+  return keyspace.has_change() ? keyspace.change().to() : keyspace.policy();
+}
+
 // Removes optional settings that are 0, so that nodes which lack them accept the policy.
 void ClearZeroSettings(kv::v1::KeyspacePolicy* policy);
 // Copies the optional settings that `policy` lacks from `current`.

@@ -29,8 +29,7 @@ using internal::v1::ClusterState;
 absl::StatusOr<std::optional<ClusterCommand>> PlanAlteration(
     const ClusterState& state, const kv::v1::Keyspace& keyspace,
     const kv::v1::AlterKeyspaceRequest& asked) {
-  const kv::v1::KeyspacePolicy& present =
-      keyspace.has_change() ? keyspace.change().to() : keyspace.policy();
+  const kv::v1::KeyspacePolicy& present = TargetPolicy(keyspace);
   kv::v1::KeyspacePolicy whole = asked.policy();
   KeepMissingSettings(present, &whole);
   ASSIGN_OR_RETURN(const auto policy, CompleteRequestedPolicy(whole));

@@ -91,10 +91,7 @@ std::vector<PartitionOwners> OwnersOfAll(const ClusterView& view) {
 absl::StatusOr<kv::v1::Keyspace> PlanNewKeyspace(const ClusterView& view, const Liveness& liveness,
                                                  MonotonicTime now, const std::string& name,
                                                  const kv::v1::KeyspacePolicy& policy) {
-  const auto nodes_there = static_cast<size_t>(
-      std::count_if(view.state().nodes().begin(), view.state().nodes().end(),
-                    [](const auto& record) { return !record.node().drained(); }));
-  RETURN_IF_ERROR(CheckEnoughNodes(policy, nodes_there));
+  RETURN_IF_ERROR(CheckEnoughNodes(policy, UndrainedNodeCount(view.state())));
   const std::vector<PlacementNode> nodes = NodesFor(view, liveness, policy, now);
   const std::set<NodeId> full = FullAmong(nodes, view, liveness);
   for (const NodeId node : full) {

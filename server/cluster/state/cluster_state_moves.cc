@@ -220,10 +220,7 @@ absl::Status CheckEnoughNodesWithout(const ClusterState& state, const kv::v1::No
   if (!AllNodesValidateDrains(state)) {
     return absl::OkStatus();
   }
-  const auto others = static_cast<uint32_t>(
-      std::count_if(state.nodes().begin(), state.nodes().end(), [&node](const auto& record) {
-        return !record.node().drained() && record.node().node_id() != node.node_id();
-      }));
+  const uint32_t others = UndrainedNodeCount(state) - (node.drained() ? 0 : 1);
   for (const kv::v1::Keyspace& keyspace : state.keyspaces()) {
     if (IsKept(keyspace)) {
       continue;  // it is purged early instead

@@ -132,9 +132,7 @@ absl::Status ApplyResizeKeyspace(ClusterState* state, const internal::v1::Resize
   policy.set_replicas(resize.replicas());
   absl::Status status = CheckRaftReplicas(resize.replicas());
   if (resize.replicas() > before) {
-    const auto takes = [](const auto& record) { return !record.node().drained(); };
-    status.Update(CheckEnoughNodes(
-        policy, static_cast<size_t>(std::ranges::count_if(state->nodes(), takes))));
+    status.Update(CheckEnoughNodes(policy, UndrainedNodeCount(*state)));
   }
   if (!status.ok()) {
     return status;

@@ -94,6 +94,11 @@ std::optional<PartitionPlacement> PlacementOf(const ClusterState& state, uint64_
   return placement == nullptr ? std::nullopt : std::make_optional(*placement);
 }
 
+uint32_t UndrainedNodeCount(const internal::v1::ClusterState& state) {
+  return static_cast<uint32_t>(std::ranges::count_if(
+      state.nodes(), [](const auto& record) { return !record.node().drained(); }));
+}
+
 std::map<NodeId, uint64_t> ReplicaCounts(const internal::v1::ClusterState& state) {
   std::map<NodeId, uint64_t> counts;
   const auto count = [&counts](const auto& replicas, const auto& coming) {

@@ -46,6 +46,9 @@ struct GroupPlace {
 [[nodiscard]] std::optional<kv::v1::PartitionPlacement> PlacementOf(
     const internal::v1::ClusterState& state, uint64_t group_id);
 
+// Returns how many nodes may take replicas. A removed node counts as drained.
+[[nodiscard]] uint32_t UndrainedNodeCount(const internal::v1::ClusterState& state);
+
 // Returns how many groups, including the meta group, have or are getting a replica on each node.
 // Nodes without any are absent.
 [[nodiscard]] std::map<NodeId, uint64_t> ReplicaCounts(const internal::v1::ClusterState& state);

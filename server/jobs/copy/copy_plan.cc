@@ -144,8 +144,7 @@ uint32_t PartitionsFor(uint64_t bytes, uint64_t bytes_each, uint32_t partitions)
 std::vector<std::string> PartitionAdvice(const internal::v1::ClusterState& state,
                                          const NodeObservations& observed) {
   const NodeConditions nodes(state, observed);
-  const auto node_count = static_cast<uint32_t>(std::ranges::count_if(
-      state.nodes(), [](const auto& record) { return !record.node().drained(); }));
+  const uint32_t node_count = UndrainedNodeCount(state);
   std::vector<std::string> advice;
   for (const Keyspace& keyspace : state.keyspaces()) {
     const KeyspacePolicy& policy = keyspace.policy();
