@@ -106,7 +106,7 @@ absl::StatusOr<std::optional<ClusterCommand>> PlanRepartition(
   const auto report = parts.membership->LatestReport();
   if (!to.ok() || report == nullptr) {
     return to.ok() ? MakeError(kv::v1::REASON_NO_LEADER, kv::v1::OUTCOME_NOT_DONE,
-                               "the meta group's leader is new, and knows no sizes yet")
+                               "the meta group's leader is new, and has no replica sizes yet")
                    : to.status();
   }
   *bytes = DiskBytesOf(**keyspace, NodeConditions(view.state(), report->observed));

@@ -52,13 +52,13 @@ absl::StatusOr<kv::v1::RegisterBackupResponse> BackupAnswerOf(
   response.set_epoch(state.epoch());
   response.set_cluster_id(HexId(state.cluster_id()));
   for (const kv::v1::Keyspace* const keyspace : KeyspacesToBackUp(state, request)) {
-    // One that was created after the change has no job yet.
+    // A keyspace that was created after the change has no job yet.
     if (std::ranges::count(keyspace->backups(), request.job_id(), &kv::v1::BackupJob::job_id) !=
         0) {
       (*response.add_keyspaces() = *keyspace).clear_partitions();
     } else if (!request.end() &&
                std::ranges::count(applied.keyspace_ids(), keyspace->keyspace_id()) != 0) {
-      // The caller would take the keyspace for a dropped one.
+      // If the keyspace were left out, the caller would assume that it was dropped.
       return MakeError(kv::v1::REASON_TOO_STALE, kv::v1::OUTCOME_NOT_DONE,
                        "the backup's job was ended while it was being renewed");
     }
@@ -180,7 +180,7 @@ void NodeAdminService::Handle(const CallContext& call, const kv::v1::RegisterBac
 
 void NodeAdminService::Handle(const CallContext& call, const kv::v1::ReadRecordsRequest& request,
                               Reply<kv::v1::RecordPage> reply) {
-  // The guard has audited and charged it as a read. It also shows values that were overwritten.
+  // The guard treats this call as a read. It needs admin too, since it shows overwritten values.
   google::protobuf::RepeatedPtrField<std::string> names;
   *names.Add() = request.keyspace();
   absl::Status status = CheckAdminOfAll(call, names);
@@ -245,7 +245,7 @@ void NodeAdminService::Handle(const CallContext& call, const kv::v1::FinishResto
                               Reply<kv::v1::FinishRestoreResponse> reply) {
   absl::Status status = CheckAdminOfAll(call, request.names());
   if (request.names_size() != request.keyspace_ids_size()) {
-    status.Update(InvalidField("keyspace_ids", "must be as many as the names"));
+    status.Update(InvalidField("keyspace_ids", "must have one id for each name"));
   }
   if (!status.ok()) {
     reply(std::move(status));

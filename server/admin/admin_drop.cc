@@ -41,7 +41,7 @@ void NodeAdminService::Handle(const CallContext& call, const kv::v1::DropKeyspac
     *dropped = *keyspace;
     ClusterCommand command;
     command.mutable_drop_keyspace()->set_name(name);
-    // So that a drop that arrives late leaves a later keyspace of this name alone.
+    // The id keeps a delayed drop from removing a newer keyspace of the same name.
     command.mutable_drop_keyspace()->set_keyspace_id(dropped->keyspace_id());
     *keep_ms = keep ? view.state().settings().keep_dropped_ms() : 0;
     command.mutable_drop_keyspace()->set_keep_ms(*keep_ms);

@@ -44,7 +44,7 @@ absl::StatusOr<std::optional<ClusterCommand>> PlanMove(const ClusterState& state
     return command;
   }
   const Replicas& target = open ? placement.coming() : placement.replicas();
-  // A replica that is being rebuilt may leave, whatever becomes of it.
+  // A replica that is being rebuilt may leave, whether or not the rebuild succeeds.
   const ReplicaRef* rebuilt = Rebuilt(placement);
   const bool leaves_rebuild = rebuilt != nullptr && rebuilt->node_id() == asked.from_node();
   const ReplicaRef* leaving =

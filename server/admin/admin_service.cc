@@ -65,7 +65,7 @@ void AddPeers(const ClusterView& view, const Liveness& liveness, const MetaClien
     peer->set_other_history(meta.HasDiverged(node_id));
     peer->set_relay_node(routes == nullptr ? 0 : routes->LastingRelayTo(node_id).value());
     if (const auto heard = liveness.Of(node_id)) {
-      // At least 1: 0 says "never".
+      // Report at least 1, because 0 means "never".
       peer->set_last_heard_ms(std::max<uint64_t>(1, MillisOf(now - heard->last_heard)));
       peer->set_epoch(heard->epoch);
     }

@@ -42,7 +42,7 @@ Replacement FindReplacement(const std::vector<Replacement>& replacements,
 
 std::string OriginOf(const kv::v1::ReplicaRef& replica) {
   if (replica.recovered_from() != 0) {
-    return "the partition went on from this replica alone (kvctl partition recover)";
+    return "the partition was recovered from this replica alone (kvctl partition recover)";
   }
   return replica.joined() ? "it came by a move or was rebuilt, by hand or by the planner"
                           : "the planner chose it when the keyspace was created";
@@ -225,7 +225,7 @@ class Explainer {
       }
     }
     if (staying.size() < keyspace_.policy().replicas()) {
-      return "the partition needs another place, and no move to this node is planned now";
+      return "the partition needs another replica, and no move to this node is planned now";
     }
     std::vector<NodeId> worse;
     std::vector<NodeId> equal;
@@ -238,15 +238,18 @@ class Explainer {
       use.Add(owner);
     }
     if (!worse.empty()) {
-      return fmt::format("by zones better than {}, but no such move can begin now", NamesOf(worse));
+      return fmt::format(
+          "it would spread over zones better than {}, but no such move can begin now",
+          NamesOf(worse));
     }
     if (equal.empty()) {
-      return "zones: in the place of any replica it would spread the partition worse";
+      return "it would spread over zones worse than any current replica";
     }
-    return fmt::format("by zones as good as {}, and {}", NamesOf(equal),
+    return fmt::format("it would spread over zones as well as {}, and {}", NamesOf(equal),
                        !state_.settings().balance() ? "no replica moves for load alone"
-                       : placement_.pinned()        ? "the partition is pinned"
-                                                    : "replicas move only for nodes out of bounds");
+                       : placement_.pinned()
+                           ? "the partition is pinned"
+                           : "replicas move only if a node is outside its bounds");
   }
 
   [[nodiscard]] std::string OutlookWith(const std::string& blocked) const {

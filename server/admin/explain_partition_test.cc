@@ -39,7 +39,7 @@ class ExplainPartitionTest : public MovingTest {
 TEST_F(ExplainPartitionTest, TellsWhereEachReplicaCameFrom) {
   AddKeyspace("orders", {{1, 2, 3}});
   EXPECT_THAT(Of(1), AllOf(StartsWith("holds"), HasSubstr("created"), HasSubstr("only one in")));
-  EXPECT_THAT(Of(4), AllOf(StartsWith("none"), HasSubstr("as good as node 1,")));
+  EXPECT_THAT(Of(4), AllOf(StartsWith("none"), HasSubstr("as well as node 1,")));
   EXPECT_EQ(Explain().outlook(), "no move is planned");
   Move(0, 1, 4);
   EXPECT_THAT(Of(1), StartsWith("leaves"));

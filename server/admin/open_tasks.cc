@@ -196,7 +196,7 @@ OpenTask TaskOfDrain(NodeId node, const TaskSurvey::Drain& drain, bool replaced)
   return open;
 }
 
-// It has a round of its own, so that the wait does not count for the pace of the copies.
+// This task has its own round, so that the wait does not distort the estimate of the time left.
 OpenTask TaskOfAbsence(const ClusterState& state, NodeId node, uint64_t replicas,
                        const TaskSurvey& survey) {
   const bool too_many = survey.too_many_unavailable;
@@ -270,9 +270,9 @@ OpenTask TaskOfChange(const ClusterState& state, const Keyspace& keyspace,
       task.stuck()
           ? fmt::format("no word from {}: bring it back, or give it up (kvctl node remove)",
                         NamesOf(silent))
-      : awaited.empty() ? "all nodes are through"
+      : awaited.empty() ? "all nodes have finished"
                         : fmt::format("{} must {}", NamesOf({awaited.begin(), awaited.end()}),
-                                      second ? "catch up" : "take it over");
+                                      second ? "catch up" : "apply the policy");
   task.set_waits_for(fmt::format("step {} of 2: {}", second ? 2 : 1, what));
   return open;
 }
@@ -324,7 +324,7 @@ TaskSurvey SurveyTasks(const ClusterView& view, const NodeObservations& observed
     }
   }
   for (const BlockedPartition& each : blocked) {
-    // It may have been found on an earlier state, with other keyspaces.
+    // The entry may come from an earlier state, which had other keyspaces.
     const Keyspace* const keyspace = FindKeyspace(view.state(), each.keyspace);
     const auto partition = static_cast<int>(each.partition);
     if (each.keyspace.empty()) {

@@ -244,7 +244,7 @@ TEST_F(TasksTest, APolicyChangeNamesWhoItWaitsForAndKeepsItsAgeOverBothSteps) {
   awaited_ = {NodeId(3)};
   kv::v1::Task task = OneAfter(kMinute, kv::v1::TASK_KIND_POLICY_CHANGE);
   EXPECT_EQ(task.done(), 2);
-  EXPECT_EQ(task.waits_for(), "step 1 of 2: node 3 must take it over");
+  EXPECT_EQ(task.waits_for(), "step 1 of 2: node 3 must apply the policy");
   keyspace->mutable_change()->set_catching_up(true);
   keyspace->set_policy_epoch(keyspace->policy_epoch() + 1);
   Sight(3).alive = false;

@@ -9,7 +9,7 @@
 namespace quorate {
 namespace {
 
-// Sizes arrive late and in steps, so they show no pace at first.
+// Sizes arrive late and in steps, so the first ones give no usable rate.
 constexpr Duration kBytesPaceAfter = std::chrono::minutes(1);
 // One slow move, multiplied by all that are left, would be far off.
 constexpr uint64_t kMovesForPaceMin = 3;
@@ -84,7 +84,7 @@ std::vector<kv::v1::Task> TaskHistory::Note(std::vector<OpenTask> open, Monotoni
   std::vector<kv::v1::Task> tasks;
   std::vector<kv::v1::Task> going;
   for (OpenTask& each : open) {
-    // One large replica may take hours, its own or one that it waits behind.
+    // A large move may take hours and delay other tasks, so progress of any move counts for all.
     if (each.made_of_moves && !any_move_progresses) {
       MarkStuckIfIdle(&each.task);
     }

@@ -15,7 +15,7 @@ namespace quorate {
 // A TransactionCoordinator owns it and uses it on the control loop.
 class FinishedAttempts {
  public:
-  // Well before a TransactionRecovery would resolve them once more.
+  // This is well below TransactionRecovery::kFinishAfter, which would resolve them again.
   static constexpr Duration kReleaseAfter = std::chrono::milliseconds(250);
 
   // The pointers must outlive it.

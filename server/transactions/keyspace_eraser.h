@@ -20,10 +20,11 @@ namespace quorate {
 [[nodiscard]] absl::StatusOr<std::optional<internal::v1::ClusterCommand>> PlanPurge(
     const internal::v1::ClusterState& state, const kv::v1::PurgeKeyspaceRequest& request);
 
-// Runs on the meta leader. It ends the keeping of keyspaces that are in the way (early_purge.h) or
-// whose parent is gone, and erases those that are no longer kept. A commit record may be all that
-// says that writes in other keyspaces must be applied. So it first closes each partition, which
-// then commits nothing more, and waits until none has such a record. A new leader begins again.
+// Runs on the meta leader. It ends the retention of keyspaces that are in the way (early_purge.h)
+// or whose parent is gone, and erases those that are no longer kept. A commit record may be all
+// that says that writes in other keyspaces must be applied. So it first closes each partition,
+// which then commits nothing more, and waits until none has such a record. A new leader begins
+// again.
 //
 // Transactions owns it. It runs on the control loop.
 class KeyspaceEraser {
@@ -32,7 +33,7 @@ class KeyspaceEraser {
   KeyspaceEraser(const TransactionParts& parts, const Membership* membership)
       : parts_(parts), membership_(membership), purges_(parts.control) {}
 
-  // Makes another try for each such keyspace, unless one is running.
+  // Starts an attempt for each keyspace that is due for erasure, unless one is running.
   void Poll();
   [[nodiscard]] std::vector<kv::v1::Task> Tasks() const;
 
@@ -47,7 +48,7 @@ class KeyspaceEraser {
   };
 
   void PurgeUnneeded(const ClusterView& view);
-  // Returns the id of a kept keyspace that is in the way, or 0.
+  // Returns the id of a kept keyspace that must be purged early, or 0.
   [[nodiscard]] uint64_t NextToPurgeEarly(const ClusterView& view);
   Coroutine<> Erase(uint64_t keyspace_id, Job* job);
   Coroutine<> Close(GroupId group, Job* job);
@@ -56,7 +57,7 @@ class KeyspaceEraser {
   const Membership* const membership_;
   std::map<uint64_t /*keyspace*/, Job> jobs_;
   MonotonicTime next_early_purge_{};
-  // The keyspace that only silent nodes put in the way, and since when this leader has seen that.
+  // The keyspace to purge unless silent nodes return, and when this leader began to wait for them.
   std::optional<std::pair<uint64_t, MonotonicTime>> awaited_;
   CoroutineScope purges_;
 };

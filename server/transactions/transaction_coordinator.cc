@@ -73,7 +73,7 @@ struct TransactionCoordinator::Attempt {
   std::vector<size_t> locked{};  // the parts that have locks, or may get them
   AppliedResult elsewhere{};
   size_t bytes_read = 0;
-  bool refused = false;  // by what a prepare found
+  bool refused = false;  // a prepare found a false condition or a similar obstacle
 };
 
 TransactionCoordinator::TransactionCoordinator(const TransactionParts& parts, uint64_t nonce)
@@ -132,7 +132,7 @@ uint64_t TransactionCoordinator::BeganUs(const TransactionPlan& plan) {
 
 Coroutine<> TransactionCoordinator::Coordinate(std::shared_ptr<Call> call) {
   const MonotonicTime until = std::min(call->deadline, parts_.clock->Now() + kAttemptsTime);
-  // Those ahead may be stuck at another key of the same partition.
+  // Limit the wait in the queue: earlier transactions may be stuck on another key.
   const MonotonicTime queued_until =
       std::min(until, parts_.clock->Now() + (call->deadline - parts_.clock->Now()) / 2);
   call->began_us = BeganUs(call->plan);
@@ -190,7 +190,7 @@ Coroutine<> TransactionCoordinator::AwaitKeyspaces(const Call* call) {
       const kv::v1::Keyspace* const keyspace = view->group(part.group.value()).keyspace;
       if (keyspace != nullptr && ParentIdOf(*keyspace) != 0) {
         co_return MakeError(kv::v1::REASON_NO_LEADER, kv::v1::OUTCOME_NOT_DONE,
-                            "a keyspace of the transaction has got new partitions");
+                            "a keyspace of the transaction was repartitioned");
       }
       if (keyspace == nullptr || IsHidden(*keyspace)) {
         co_return MakeError(kv::v1::REASON_KEYSPACE_NOT_FOUND, kv::v1::OUTCOME_NOT_DONE,

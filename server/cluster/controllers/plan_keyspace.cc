@@ -21,7 +21,7 @@
 namespace quorate {
 namespace {
 
-// Whoever is silent for longer is not just restarting.
+// A node that is silent for longer is not just restarting.
 constexpr Duration kRestartMax = std::chrono::minutes(1);
 
 // Returns true if partitions stay available with one replica missing.
@@ -53,7 +53,7 @@ std::vector<PlacementNode> NodesFor(const ClusterView& view, const Liveness& liv
     if (liveness.DiskOf(node_id).failed) {
       continue;
     }
-    // One that just joined too, though its first heartbeat is still to come.
+    // A node that has just joined counts too, even before its first heartbeat.
     if (liveness.SeemsAlive(node_id)) {
       live.push_back(all.back());
     } else if (const auto heard = liveness.Of(node_id);

@@ -66,7 +66,7 @@ void PeerRoutes::ChooseRelay(NodeId self, Peer* peer, MonotonicTime now) {
   };
   NodeId relay;
   if (IsRecent(peer->reported, now) && !peer->hears.contains(self)) {
-    // The present one stays, so that messages keep their order.
+    // Keep the current relay, so that messages keep their order.
     const auto other = std::ranges::find_if(peer->hears, can_relay);
     relay = can_relay(peer->relay) ? peer->relay : other != peer->hears.end() ? *other : NodeId();
   }
@@ -99,7 +99,7 @@ NodeId PeerRoutes::HeartbeatRelayTo(NodeId self, NodeId peer) const {
       thirds.push_back(third);
     }
   }
-  // In turn, since that the peer reaches one of them says nothing of the way back.
+  // Try the relays in turn: a link that works in one direction may fail in the other.
   return thirds.empty() ? NodeId() : thirds[rounds_ % thirds.size()];
 }
 

@@ -38,7 +38,7 @@ VoterGoal VoterGoalFor(const ClusterState& state, const Replicas& voters,
     staying += leaves ? 0 : 1;
     replaced += leaves && votes && conditions.ObservationOf(node_id).replaced ? 1 : 0;
     if (votes) {
-      // Silent ones as well: a voter that is restarted keeps its place.
+      // Unresponsive voters count too, so that a restart does not cost a voter its place.
       (leaves ? goal.nodes.leaving : goal.nodes.voters).push_back(placed);
       if (!alive) {
         goal.nodes.silent.insert(node_id);
@@ -93,7 +93,7 @@ std::optional<BeginMove> MetaStep(const ClusterState& state, const NodeObservati
   if (newcomer == nullptr) {
     return std::nullopt;
   }
-  // Only that one may leave now, for another one, or for none where there are enough without it.
+  // Only the lost newcomer may leave now. It is replaced, unless enough voters remain.
   VoterGoal goal = VoterGoalFor(state, meta.coming(), nodes, disks);
   const NodeId lost(newcomer->node_id());
   std::erase_if(goal.nodes.leaving, [lost](const auto& node) { return node.node_id != lost; });

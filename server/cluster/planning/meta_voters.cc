@@ -92,7 +92,7 @@ class Choice {
   // Removes a voter from a drained node, preferring unreachable ones.
   void RemoveLeaving() { Leave(&leaving_, BestToLeave(leaving_)); }
 
-  // Silent ones first, then those that are leaving anyway.
+  // Removes unresponsive voters first, then those that are leaving anyway.
   void Shrink() {
     const auto is_silent = [this](const PlacementNode& node) {
       return silent_.contains(node.node_id);
@@ -121,7 +121,7 @@ class Choice {
   [[nodiscard]] MetaChange Take() { return std::move(change_); }
 
  private:
-  // Silent ones first, then who leaves the rest the most evenly spread.
+  // Chooses an unresponsive voter first, then the one whose removal keeps the best spread.
   [[nodiscard]] size_t BestToLeave(const Nodes& from) const {
     const auto order = [&](size_t i) {
       return std::pair(!silent_.contains(from[i].node_id), Unevenness(Without(from, i), levels_));

@@ -33,7 +33,7 @@ bool IsRebuilt(const ReplicaRef& replica, const Replicas& coming) {
   return here != nullptr && here->incarnation() != replica.incarnation();
 }
 
-// The nodes of those replicas that are not as they should be.
+// Returns the nodes of the replicas that fail `is_well`.
 template <class Predicate>
 std::vector<NodeId> NodesWithout(const Replicas& replicas, const Predicate& is_well) {
   std::vector<NodeId> nodes;
@@ -147,8 +147,8 @@ std::string WhyMoveCannotEnd(const Keyspace* keyspace, const PartitionPlacement&
     // An owner that takes its old place again has nothing to fetch.
     return WasCancelled(moving) ? "" : WhyTooFewOwners(*keyspace, moving, nodes);
   }
-  // Nothing here tells how far the group's log is. So where a move is cancelled both majorities
-  // are asked for as well, though it may get along without one.
+  // The state does not say which configuration the group's log has reached. So even a cancelled
+  // move must have both majorities, although it may need only one.
   std::string why = WhyNoMajority(moving.coming(), moving.coming(), nodes);
   if (why.empty()) {
     why = WhyNoMajority(moving.replicas(), moving.coming(), nodes);

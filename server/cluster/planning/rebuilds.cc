@@ -15,7 +15,7 @@ using kv::v1::PartitionPlacement;
 using kv::v1::ReplicaRef;
 using Replicas = google::protobuf::RepeatedPtrField<ReplicaRef>;
 
-// Of a group's replicas, the one to be rebuilt, if the others can do without it.
+// The replica to rebuild, if its group can work without it.
 struct RebuildCandidate {
   const ReplicaRef* replica = nullptr;  // null: none
   bool votes = false;

@@ -72,11 +72,11 @@ bool ShouldCancel(const Keyspace* keyspace, const PartitionPlacement& move,
   const auto has_no_majority = [&gone](const Replicas& replicas) {
     return 2 * std::count_if(replicas.begin(), replicas.end(), gone) >= replicas.size();
   };
-  // A group that only gets smaller, and would be left without a majority.
+  // The move only removes replicas, and would leave the group without a majority.
   if (coming.empty() && has_no_majority(move.coming())) {
     return !has_no_majority(move.replicas());
   }
-  // One that only gets larger, and would go back to where it has none.
+  // The move only adds replicas, and cancelling it would leave the group without a majority.
   if (leaving.empty() && has_no_majority(move.replicas())) {
     return false;
   }

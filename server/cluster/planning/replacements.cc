@@ -124,7 +124,7 @@ class MoveChooser {
     }
     // Use any planned destination. Other leaving replicas can move later.
     for (const auto& [from, to] : need.leaving) {
-      // Of two replicas none can be rebuilt beside itself.
+      // A rebuild on the same node needs at least three replicas.
       if (!result_.begin && (replicas.size() > 2 || ReplicaOn(to, replicas) == nullptr)) {
         Try({newcomer}, {to});
       }

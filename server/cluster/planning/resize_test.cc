@@ -47,7 +47,7 @@ TEST_F(ResizeTest, ALateCommandUndoesNoLaterCount) {
   const std::vector<ClusterCommand> drop = NextSteps(state_, sights_);
   Apply(Resize(3));
   EXPECT_THAT(Refusal(down), HasSubstr("planned on"));
-  EXPECT_THAT(Refusal(drop.at(0)), HasSubstr("would go"));
+  EXPECT_THAT(Refusal(drop.at(0)), HasSubstr("a move cannot remove"));
 }
 
 TEST_F(ResizeTest, ThreeOfFiveFoundersDoNotFoundASecondGroup) {

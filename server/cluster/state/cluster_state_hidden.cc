@@ -186,10 +186,10 @@ void InsertKeyspace(ClusterState* state, Keyspace keyspace) {
 absl::Status ApplyDropKeyspace(ClusterState* state, const internal::v1::DropKeyspace& drop) {
   auto* keyspaces = state->mutable_keyspaces();
   const auto found = std::ranges::find(*keyspaces, drop.name(), &Keyspace::name);
-  // By its id, too: a late repeat must not drop another one that has the name by now.
+  // The id must match too: a late retry must not drop a newer keyspace of the same name.
   const bool present = found != keyspaces->end() && found->keyspace_id() == drop.keyspace_id();
   if (!present) {
-    // An id already given and no longer there: the repeat of a drop that was done.
+    // If the id was once assigned, this is a retry of a completed drop.
     if (drop.keyspace_id() != 0 && drop.keyspace_id() < state->next_keyspace_id()) {
       return absl::OkStatus();
     }

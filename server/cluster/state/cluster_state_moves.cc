@@ -173,14 +173,14 @@ absl::Status CheckComing(const ClusterState& state, const PartitionPlacement& pl
   const int after = placement.replicas_size() - begin.leaving_size() + begin.to_nodes_size();
   if (begin.leaving_size() + begin.to_nodes_size() == 0 ||
       !IsSizeAllowed(state, placement, after)) {
-    return InvalidField("to_nodes",
-                        fmt::format("{} of {} replicas would go and {} come", begin.leaving_size(),
-                                    placement.replicas_size(), begin.to_nodes_size()));
+    return InvalidField("to_nodes", fmt::format("a move cannot remove {} of {} replicas and add {}",
+                                                begin.leaving_size(), placement.replicas_size(),
+                                                begin.to_nodes_size()));
   }
   return absl::OkStatus();
 }
 
-// The one that is in `a` and not in `b`; null: none is, or more than one.
+// Returns the replica that is in `a` and not in `b`, or null unless there is exactly one.
 const ReplicaRef* OnlyIn(const google::protobuf::RepeatedPtrField<ReplicaRef>& a,
                          const google::protobuf::RepeatedPtrField<ReplicaRef>& b) {
   const ReplicaRef* only = nullptr;
@@ -332,7 +332,7 @@ std::vector<NodeId> NodesLeaving(const PartitionPlacement& placement) {
 }
 
 bool WasCancelled(const PartitionPlacement& placement) {
-  // Incarnations are counted up: whoever came by the move is the newest.
+  // Incarnations only grow, so the replica that the move added has the highest.
   return !placement.coming().empty() &&
          NewestIn(placement.replicas()) > NewestIn(placement.coming());
 }
@@ -411,8 +411,8 @@ absl::Status ApplyFinishMove(ClusterState* state, const internal::v1::FinishMove
     return PlannedOnAnother(finish.placement_epoch(), *placement);
   }
   if (!AreVoters(placement->coming(), finish.voters())) {
-    return InvalidField("voters",
-                        fmt::format("group {} is not where its move goes", finish.group_id()));
+    return InvalidField("voters", fmt::format("the voters of group {} are not the move's target",
+                                              finish.group_id()));
   }
   *placement->mutable_replicas() = placement->coming();
   placement->clear_coming();

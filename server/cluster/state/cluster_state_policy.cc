@@ -173,7 +173,7 @@ absl::Status ApplyBeginPurge(ClusterState* state, const internal::v1::BeginPurge
       keyspace->has_copy() || ParentIdOf(*keyspace) != 0 ||
       purge.floor() <= keyspace->purge_floor() ||
       purge.policy_epoch() != keyspace->policy_epoch()) {
-    return absl::OkStatus();  // it is asked for again where there is still something to purge
+    return absl::OkStatus();  // the purge is proposed again if tombstones remain
   }
   *keyspace->mutable_change()->mutable_from() = keyspace->policy();
   *keyspace->mutable_change()->mutable_to() = keyspace->policy();

@@ -1,4 +1,4 @@
-// A cluster state with a life: changes of every kind, drawn from a seed.
+// Generates random changes of a cluster state from a seed.
 #ifndef SERVER_CLUSTER_STATE_DRAWN_CHANGES_H_
 #define SERVER_CLUSTER_STATE_DRAWN_CHANGES_H_
 
@@ -9,7 +9,7 @@
 
 namespace quorate::fakes {
 
-// Begins with one node. Many commands are refused, or repeats: what is drawn need not make sense.
+// Begins with one node. Many of the generated commands are invalid or change nothing.
 class DrawnChanges {
  public:
   // All nodes know that feature level.

@@ -13,7 +13,7 @@ namespace quorate {
 FormerOwnersNeeded FormerOwnersNeededBy(const kv::v1::Keyspace& keyspace,
                                         const kv::v1::PartitionPlacement& placement, size_t left) {
   const auto owners = static_cast<uint32_t>(placement.replicas_size());
-  // How few may have taken an acknowledged write, and how few may have answered a read.
+  // The smallest write and read quorums that may have been used.
   uint32_t wrote = owners;
   uint32_t read = owners;
   const auto count = [&](const kv::v1::KeyspacePolicy& policy) {

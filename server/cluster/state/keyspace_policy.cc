@@ -257,11 +257,11 @@ absl::Status CheckAlteration(const KeyspacePolicy& from, const KeyspacePolicy& t
     if (setting.can_be_altered() || setting.GetOrDefault(from) == setting.GetOrDefault(to)) {
       continue;
     }
-    if (setting.name != "replicas") {  // whose reason is released
+    if (setting.name != "replicas") {  // released clients expect NOT_AVAILABLE_YET for it
       return InvalidField(
           PathOf(setting),
           setting.alter == Alter::kByOwnCall
-              ? "is changed alone, by RepartitionKeyspace (kvctl keyspace alter)"
+              ? "must be changed separately, by RepartitionKeyspace (kvctl keyspace alter)"
               : "is fixed when the keyspace is created: make another one and copy the "
                 "data (kvctl scan, kvctl import)");
     }

@@ -35,7 +35,7 @@ absl::StatusOr<const kv::v1::Keyspace*> KeyspaceOfJob(const ClusterView& view,
     return NotKnownYet(RealName(name));
   }
   if (keyspace != nullptr && RealName(keyspace->name()) != RealName(name)) {
-    return InvalidField("keyspace_id", "is that of another keyspace");
+    return InvalidField("keyspace_id", "belongs to another keyspace");
   }
   return keyspace;
 }
@@ -179,9 +179,9 @@ Coroutine<kv::v1::TakeSnapshotResponse> Backups::Serve(SharedView view,
                                                        kv::v1::TakeSnapshotRequest request,
                                                        MonotonicTime deadline) {
   if (request.names_size() != request.keyspace_ids_size()) {
-    co_return InvalidField("keyspace_ids", "must be as many as the names");
+    co_return InvalidField("keyspace_ids", "must have one id for each name");
   }
-  // It would leave out a keyspace that has become raft, or stop the partitions that one had before.
+  // A stale view could miss a keyspace that has become raft, or pause its former partitions.
   if (view->epoch() < request.known_epoch()) {
     co_return NotKnownYet("the cluster state");
   }

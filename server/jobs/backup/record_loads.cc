@@ -23,7 +23,7 @@ using kv::v1::StoredRecord;
 
 // Later stamps are lowered, or a wrong clock of the source would set this cluster's time.
 constexpr int64_t kStampAheadUsMax = 60'000'000;
-// Owners that were apart can unite more siblings than one write may leave.
+// Merging owners after a network partition can give more siblings than a write allows.
 constexpr int kLoadedSiblingsMax = 1024;
 
 // Returns what is wrong with the record, or null.
@@ -60,7 +60,7 @@ absl::Status AdoptRecords(const GroupPlace& place, WallMicros now_us, LoadRecord
     }
     if (IsQuorum(*place.keyspace) && !keys.insert(record.key()).second) {
       return InvalidField("records",
-                          fmt::format("number {}: its key came before", record.number()));
+                          fmt::format("number {}: its key is a duplicate", record.number()));
     }
     if (const auto version = Version::FromBytes(record.version())) {
       const uint64_t stamp =

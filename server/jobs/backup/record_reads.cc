@@ -149,7 +149,7 @@ Coroutine<RecordPage> RecordReads::ReadOwners(QuorumPartition partition, ReadRec
 
 void RecordReads::Serve(const ForwardedRequest& request, MonotonicTime /*deadline*/,
                         Callback<ForwardedResponse> done) {
-  // Its replicas have stopped, and would be taken for idle ones.
+  // After a store failure the replicas have stopped, but would look merely idle.
   if (const absl::Status health = parts_.host->StoreHealth(); !health.ok()) {
     done(MakeError(kv::v1::REASON_STORE_POISONED, kv::v1::OUTCOME_NOT_DONE,
                    "its store has failed: " + std::string(health.message())));

@@ -11,7 +11,7 @@
 namespace quorate {
 
 // Serves Admin.ReadRecords on any node. For a raft partition it asks the replicas in turn, its own
-// first. For a quorum partition it merges enough owners to meet every acknowledged write.
+// first. For a quorum partition it merges enough owners to see every acknowledged write.
 //
 // The Backups object owns it. Serve may be called on any thread, Read on the control loop.
 class RecordReads final : public NodeRequestServer {

@@ -34,7 +34,7 @@ SnapshotCoordinator::SnapshotCoordinator(const Clock* clock, PartitionClient* pa
 
 Coroutine<std::string> SnapshotCoordinator::Take(MonotonicTime deadline) {
   for (int attempt = 0;; ++attempt) {
-    // One partition that is down must pause no other.
+    // Probe first, so that no partition pauses while another is down.
     const absl::Status probed = co_await Round(PauseCommand::KIND_PROBE, kProbeTimeout);
     if (!probed.ok()) {
       co_return probed;
@@ -117,7 +117,7 @@ absl::Status SnapshotCoordinator::CheckUnchanged() const {
     if (partition.answer->index() != partition.held.index() + 1 ||
         partition.answer->position().era() != partition.held.position().era()) {
       return absl::UnavailableError(partition_client_->NameOf(partition.group) +
-                                    ": it went on before all others had paused");
+                                    ": it resumed writes before all others had paused");
     }
   }
   return absl::OkStatus();

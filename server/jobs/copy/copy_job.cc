@@ -24,10 +24,10 @@ using std::chrono::seconds;
 
 constexpr size_t kCopyStepsAtOnceMax = 1024;
 constexpr Duration kStepRetryTime = seconds(2);
-// A fence is given up after this, and a little more for each group.
+// A cutover is abandoned after this time, plus a little for each group.
 constexpr Duration kFenceTime = seconds(2);
 constexpr Duration kFenceTimeOfGroup = milliseconds(2);
-// A pass that takes no longer leaves little to copy behind the fence.
+// After a pass this short, little is left to copy while writes are fenced.
 constexpr Duration kShortPass = milliseconds(100);
 constexpr Duration kCopyStuckAfter = seconds(30);
 constexpr const char* kAwaitingPolicy =
@@ -166,7 +166,7 @@ Coroutine<> CopyJob::CopyAndCutOver() {
   while (sides.ok() && !settled.ok()) {
     CO_TRY(CatchUp());
     if (sides = CurrentKeyspaces(); sides.ok()) {
-      // One partition that is down or locked must pause no other.
+      // Settle first, so that no partition is fenced while another is down or locked.
       CopyCommand settle;
       settle.set_kind(CopyCommand::KIND_SETTLE);
       Answers answers;

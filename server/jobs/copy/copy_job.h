@@ -48,7 +48,7 @@ class CopyJob {
   using CopyCommand = internal::v1::CopyCommand;
   using Answers = SourceReader::Answers;
 
-  // Slow is not dead. A step ends sooner if its node falls silent or its leader steps down.
+  // This allows for slow nodes. A step fails sooner if its node is silent or its leader steps down.
   static constexpr Duration kCopyStepTimeout = std::chrono::seconds(60);
 
   // The two keyspaces in one view. `target` is null after a cutover or a cancellation.
@@ -66,11 +66,11 @@ class CopyJob {
     SourceReader reader;
     internal::v1::CopyCursor loaded{};  // all of its targets have at least this
     bool caught_up = false;
-    bool trickles = false;
+    bool trickles = false;  // its last page was so small that the next skips the rate limit
   };
 
   Coroutine<> Run();
-  // Runs one round, or the opening.
+  // Runs one round or, after the cutover, opens the new partitions.
   Coroutine<> Attempt();
   Coroutine<> CopyAndCutOver();
   Coroutine<> CatchUp();
@@ -122,7 +122,7 @@ class CopyJob {
   uint64_t loaded_bytes_ = 0;    // of pages of keys
   std::vector<Stream> streams_;  // by source partition
   bool has_gap_ = false;
-  bool may_be_open_;  // so the target must not be replaced
+  bool may_be_open_;  // the target may already serve clients, so it must not be replaced
   int failed_fences_ = 0;
   int failures_ = 0;  // since the last progress
   MonotonicTime next_fence_{};

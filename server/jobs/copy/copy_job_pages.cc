@@ -39,7 +39,7 @@ TargetRange TargetsOf(uint32_t partition, const kv::v1::Keyspace& source,
   return {.first = partition * to / from, .count = std::max(1U, to / from)};
 }
 
-// Moves `cursor` back to where it is ahead of `other`. A missing owner is at stamp 0.
+// Moves `cursor` back wherever it is ahead of `other`. A missing owner is at stamp 0.
 void LowerTo(const CopyCursor& other, CopyCursor* cursor) {
   if (cursor->keys_done() || (!other.keys_done() && other.next_key() < cursor->next_key())) {
     cursor->set_next_key(other.next_key());
@@ -174,7 +174,7 @@ internal::v1::CarriedRequests CopyJob::RequestsToCarry(const Sides& sides, uint3
   if (KeepsSiblings(sides.source->policy())) {
     return carried;  // it has never been raft, and its owners' tables are their own
   }
-  // Owners pass on what the raft partitions before them had applied, for those that may follow.
+  // Quorum owners keep the request ids of earlier raft partitions, for a later switch back to raft.
   for (const Member& member : MembersOf(*sides.view, *sides.source, partition, 1)) {
     if (const auto fence = fences.find(member.group); fence != fences.end()) {
       carried.MergeFrom(fence->second.requests());

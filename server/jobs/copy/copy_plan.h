@@ -27,7 +27,7 @@ namespace quorate {
     kv::v1::KeyspacePolicy policy, const kv::v1::RepartitionKeyspaceRequest& request);
 
 // Returns the command that begins a copy to the complete policy `to`, or begins it again. Fails if
-// that policy is out of reach, or a node lacks the disk space.
+// one copy cannot reach that policy, or a node lacks the disk space.
 [[nodiscard]] absl::StatusOr<internal::v1::ClusterCommand> PlanCopy(
     const ClusterView& view, const Liveness& liveness, const NodeObservations& observed,
     MonotonicTime now, const kv::v1::Keyspace& keyspace, const kv::v1::KeyspacePolicy& to);

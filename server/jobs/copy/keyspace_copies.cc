@@ -18,7 +18,7 @@ using kv::v1::Keyspace;
 
 constexpr Duration kCopyPollInterval = std::chrono::milliseconds(250);
 constexpr Duration kSplitCheckInterval = std::chrono::seconds(5);
-// After a copy, whether it was completed or cancelled, or a refusal.
+// No split begins for this long after a copy has ended or a split was refused.
 constexpr Duration kSplitPause = std::chrono::minutes(1);
 
 }  // namespace

@@ -30,7 +30,7 @@ class PartitionClient {
  public:
   // The most partitions that one transaction, or one drop, asks at a time.
   static constexpr size_t kParallelMax = 16;
-  // For steps that no client waits for.
+  // The timeout of commands that no client waits for.
   static constexpr Duration kTimeout = std::chrono::seconds(2);
 
   // The pointers must outlive it.
