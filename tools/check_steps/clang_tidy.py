@@ -6,17 +6,20 @@ reads. So it reads the sources in the bundles that the build compiles as one: a 
 It does not use the precompiled header, so it also fails on a bundle that compiles only with that.
 The tests in older_cpp_tests.txt are left out.
 
-Usage: clang_tidy.py BUILD JOBS
+Usage: clang_tidy.py BUILD JOBS [--full]
 
+Without --full, it reads only the bundles that cover the files changed since the last release (changes.py).
 What was clean is not looked at again (verdicts.py).
 """
 
 import concurrent.futures
 import os
+import pathlib
 import subprocess
 import sys
 import time
 
+import changes
 import compile_commands
 import verdicts
 from headers_alone import flags_for
@@ -53,6 +56,16 @@ def bundles(commands):
     return units.values()
 
 
+def select(units: list, changed: set[str] | None) -> list:
+    """The bundles to lint: all of them if the changes are unknown or the rules have changed."""
+    if changed is None or ".clang-tidy" in changed:
+        return units
+    sources = [[source for source, _ in members] for members, _ in units]
+    chosen = changes.covering(sources, changed, compile_commands.own_files("*.h"),
+                              lambda path: pathlib.Path(path).read_text(encoding="utf-8"))
+    return [units[index] for index in chosen]
+
+
 def tidy(build, sources, arguments, name):
     root = os.getcwd()
     unit = os.path.join(root, SCRATCH, f"{name}.cc")
@@ -83,7 +96,7 @@ def check_bundle(build, bundle, deps):
     return sources, code, text, seconds
 
 
-def main(build, jobs):
+def main(build, jobs, *options):
     os.makedirs(SCRATCH, exist_ok=True)
     built, older = compile_commands.own_commands(build), older_tests()
     commands = [command for command in built if command[0] not in older]
@@ -92,9 +105,14 @@ def main(build, jobs):
     for source in set(compile_commands.own_files("tests/*.cc")) - older - {command[0] for command in built}:
         commands.append((source, flags_for(source, built), source))
         deps[source] = compile_commands.own_files("*.h") + compile_commands.own_files("*.proto")
+    units = list(bundles(commands))
+    chosen = select(units, None if "--full" in options else changes.since_release(pathlib.Path.cwd()))
+    print(f"{len(chosen)} of {len(units)} bundles are selected")
+    # The largest start first, so that no core waits long for the last one.
+    chosen.sort(key=lambda bundle: len(bundle[0]), reverse=True)
     failed, looked_at, slowest = [], 0, (0.0, "")
     with concurrent.futures.ThreadPoolExecutor(int(jobs)) as pool:
-        results = pool.map(lambda each: check_bundle(build, each, deps), bundles(commands))
+        results = pool.map(lambda each: check_bundle(build, each, deps), chosen)
         for sources, code, text, seconds in results:
             looked_at += len(sources) if seconds > 0 else 0
             slowest = max(slowest, (seconds, sources[0]))

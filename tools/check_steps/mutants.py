@@ -1,20 +1,26 @@
 """Shows that each mutant of tests/mutants/ still applies and compiles, and that it is known to be dead.
 
-Usage: mutants.py BUILD JOBS
+Usage: mutants.py BUILD JOBS [--full]
+
+Every patch must apply. Without --full, a mutant is compiled only if its patch, or a file that it patches, has changed
+since the last release (changes.py).
 
 Whether tests notice it is asked by tools/mutants, which takes an hour; here a mutant that no longer fits the
 code is found in the commit that moved the code. Patched files are compiled without output, with the
 arguments of the files that they stand for. Those of one target are compiled together, since the headers are most
-of the work; where that fails, each half is by itself. What compiled is not compiled again (verdicts.py).
+of the work; where that fails, they are split in two. What compiled is not compiled again (verdicts.py).
 """
 
 import concurrent.futures
 import dataclasses
 import os
+import pathlib
+import re
 import subprocess
 import sys
 import tempfile
 
+import changes
 import compile_commands
 import verdicts
 from clang_tidy import language_arguments
@@ -65,6 +71,22 @@ def bundles(parts, arguments_of):
     return [members for _, _, members in made]
 
 
+def is_selected(part: Part, changed: set[str] | None) -> bool:
+    return changed is None or not changed.isdisjoint([f"{mutant.FOLDER}/{part.name}.patch", *part.changed])
+
+
+def split(parts: list[Part], diagnostics: str) -> tuple[list[Part], list[Part]]:
+    """Separates the parts that have errors from the rest, or else makes halves.
+
+    Most errors are clashes between the private names of two sources, which halving takes many rounds to separate.
+    """
+    named = set(re.findall(r"^(\S+):\d+:\d+: (?:fatal )?error: ", diagnostics, re.MULTILINE))
+    failed = [part for part in parts if part.source in named]
+    if 0 < len(failed) < len(parts):
+        return failed, [part for part in parts if part.source not in named]
+    return parts[:len(parts) // 2], parts[len(parts) // 2:]
+
+
 class Compiler:
     """Compiles patched sources; what they do not change is read from the tree."""
 
@@ -90,7 +112,8 @@ class Compiler:
     def compile(self, parts):
         """[(mutant, what the compiler said)] of those that do not compile."""
         # Not by #include: the compiler does not tell of what is unused in an included file.
-        text = "\n".join(part.changed.get(part.source) or self.read(part.source) for part in parts)
+        text = "\n".join(f'#line 1 "{part.source}"\n{part.changed.get(part.source) or self.read(part.source)}'
+                         for part in parts)
         headers = {path: content for part in parts for path, content in part.changed.items()
                    if path.endswith(".h")}
         mark = self.mark_for(text + "".join(headers.values()), parts)
@@ -102,15 +125,14 @@ class Compiler:
                 os.makedirs(os.path.dirname(os.path.join(folder, path)), exist_ok=True)
                 with open(os.path.join(folder, path), "w", encoding="utf-8") as stream:
                     stream.write(content)
-            done = subprocess.run(["clang++-19", "-fsyntax-only", f"-I{folder}",
+            done = subprocess.run(["clang++-19", "-fsyntax-only", "-ferror-limit=0", f"-I{folder}",
                                    *self.arguments_of(parts[0].source), f"{folder}/unit.cc"],
                                   cwd=self.build, capture_output=True, text=True, check=False)
         errors = []
         if done.returncode != 0:
             if len(parts) == 1:
                 return [(parts[0].name, f"does not compile:\n{done.stderr[:3000]}")]
-            half = len(parts) // 2
-            errors = self.compile(parts[:half]) + self.compile(parts[half:])
+            errors = [error for some in split(parts, done.stderr) for error in self.compile(some)]
         # The mark differs if a file was edited meanwhile.
         if not errors and mark == self.mark_for(text + "".join(headers.values()), parts):
             mark.touch()
@@ -126,7 +148,7 @@ def not_shown_dead(mutants, table):
                 for name in sorted(set(table) - names))
 
 
-def main(build, jobs):
+def main(build, jobs, *options):
     os.makedirs(FOLDER, exist_ok=True)
     mutants, wrong = mutant.load(os.getcwd())
     found = list(wrong.items())
@@ -137,12 +159,14 @@ def main(build, jobs):
             parts += compiler.parts_of(one)
         except mutant.Unusable as error:
             found.append((one.name, f"does not apply any more: {error}"))
+    changed = None if "--full" in options else changes.since_release(pathlib.Path.cwd())
+    parts = [part for part in parts if is_selected(part, changed)]
     with concurrent.futures.ThreadPoolExecutor(int(jobs)) as pool:
         for errors in pool.map(compiler.compile, bundles(parts, compiler.arguments_of)):
             found += errors
     for name, why in found:
         print(f"{mutant.FOLDER}/{name}.patch: {why}")
-    print(f"{len(mutants)} mutants, {len(found)} findings")
+    print(f"{len(mutants)} mutants, {len({part.name for part in parts})} selected for compiling, {len(found)} findings")
     return 1 if found else 0
 
 

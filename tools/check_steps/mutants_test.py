@@ -24,6 +24,13 @@ class MutantsTest(unittest.TestCase):
         self.assertEqual([[part.name for part in each] for each in made],
                          [["m1", "m3", "m6"], ["m2"], ["m4"], ["m5"]])
 
+    def test_a_failed_bundle_is_split_by_its_errors_or_else_in_halves(self) -> None:
+        a, b, c = (Part(name, f"raft/{name}.cc", {}) for name in "abc")
+        clash = "raft/c.cc:7:1: error: redefinition of 'k'\nraft/b.cc:5:1: note: previous definition is here\n"
+        self.assertEqual(mutants.split([a, b, c], clash), ([c], [a, b]))
+        self.assertEqual(mutants.split([a, b, c], "raft/d.h:1:1: error: ambiguous\n"), ([a], [b, c]))
+        self.assertEqual(mutants.split([b, c], clash.replace("note", "error")), ([b], [c]))
+
     def test_table_and_patches_name_the_same(self):
         known = [mutant.Mutant(name, "", (), ()) for name in ("dead", "new")]
         found = dict(mutants.not_shown_dead(known, {"dead": "d1", "gone": "d2"}))
