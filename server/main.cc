@@ -24,7 +24,7 @@
 #include "server/cluster/state/access.h"
 #include "server/cluster/state/cluster_state.h"
 #include "server/cluster/state/cluster_view.h"
-#include "server/entry/admission.h"
+#include "server/entry/request_entry.h"
 #include "server/front/grpc/grpc_server.h"
 #include "server/front/http/http_data_server.h"
 #include "server/front/http/http_ready_check.h"
@@ -119,10 +119,8 @@ HttpConnectionLimits HttpDataLimits(const KvdOptions& options, size_t connection
   return limits;
 }
 
-void LimitClientPort(const KvdOptions& options, const ConnectionLimits& connections,
+void LimitClientPort(const KvdOptions& options, const ConnectionLimits& connections, size_t memory,
                      GrpcServerOptions* port) {
-  const size_t memory = port->admission->limits().memory_bytes_max;
-  port->memory_bytes = ResidentBytes;
   port->network_bytes_max = NetworkBytes(memory);
   port->connections_max = connections.clients;
   port->slow_reader_timeout = options.slow_reader_timeout;
@@ -142,7 +140,7 @@ int Refuse(int code, const absl::Status& status) {
 constexpr uint64_t kFirstReplaceAfterMs = 300'000;
 constexpr uint64_t kFirstKeepDroppedMs = 86'400'000;
 
-NodeOptions ToNodeOptions(const KvdOptions& options, const NodeSize& size, Admission* admission,
+NodeOptions ToNodeOptions(const KvdOptions& options, const NodeSize& size, RequestEntry* entry,
                           AuditLog* audit) {
   NodeOptions node;
   node.data_dir = options.data_dir;
@@ -166,7 +164,7 @@ NodeOptions ToNodeOptions(const KvdOptions& options, const NodeSize& size, Admis
   node.replication.log_bytes_max = options.log_bytes_max;
   node.replication.snapshot_bytes_per_second = options.snapshot_bytes_per_second;
   node.replication.snapshots_max = options.snapshots_max;
-  node.admission = admission;
+  node.entry = entry;
   node.requires_tls = options.tls == TlsMode::kRequire;
   node.closed = options.closed;
   node.audit = audit;
@@ -188,7 +186,6 @@ class Process {
         size_(
             SizeNode(options, {.cores = AvailableCores(), .memory_bytes = AvailableMemoryBytes()})),
         connections_(LimitConnections(options, size_)),
-        admission_(AdmissionLimits::For(size_.memory_limit_bytes)),
         runtime_({.workers = size_.workers, .readers = options.readers}),
         process_metrics_(AddProcessMetrics(*runtime_.runtime().metrics)),
         audit_writer_("audit", runtime_.runtime().clock),
@@ -196,7 +193,9 @@ class Process {
             {.folder = options.audit_dir.empty() ? options.data_dir + "/audit" : options.audit_dir},
             &audit_writer_, runtime_.runtime().metrics.get()),
         reclaimer_("reclaimer", runtime_.runtime().clock),
-        grpc_(size_.grpc_threads, "grpc", &runtime_.runtime()) {}
+        grpc_(size_.grpc_threads, "grpc", &runtime_.runtime()) {
+    entry_.emplace(EntryOptions(), runtime_.runtime().clock);
+  }
   // Stops the loops before destroying the objects that use them, even after a failed start.
   ~Process() {
     if (peers_) {
@@ -218,15 +217,17 @@ class Process {
 
  private:
   absl::Status StartNode();
-  absl::Status ListenForHttpData();
+  // Returns null if the port is off.
+  absl::StatusOr<std::unique_ptr<HttpDataServer>> ListenForHttpData();
+  [[nodiscard]] RequestEntryOptions EntryOptions();
   [[nodiscard]] GrpcServerOptions ClientPortOptions();
   void FollowReadiness();
   void HandOver();
 
   const KvdOptions options_;
   const NodeSize size_;
-  ConnectionLimits connections_;  // `clients` less those of --http-data
-  Admission admission_;           // shared by all ports
+  ConnectionLimits connections_;       // `clients` less those of --http-data
+  std::optional<RequestEntry> entry_;  // it outlives the loops, whose tasks hold requests
   ProductionRuntime runtime_;
   const std::vector<std::shared_ptr<void>> process_metrics_;
   EventLoop audit_writer_;
@@ -236,8 +237,7 @@ class Process {
   GrpcCompletionLoop grpc_;  // for clients and peers
   std::unique_ptr<GrpcPeerTransport> peers_;
   std::unique_ptr<Node> node_;
-  std::unique_ptr<GrpcServer> clients_;
-  std::unique_ptr<HttpDataServer> http_data_;  // null: off
+  std::vector<std::unique_ptr<Front>> fronts_;
   std::unique_ptr<HttpServer> http_;
   std::optional<std::string> logged_readiness_;
 };
@@ -257,20 +257,20 @@ absl::Status Process::Start() {
 
   // Bind first, to report a port conflict before touching the data directory. Serving starts later.
   ASSIGN_OR_RETURN(http_, HttpServer::Listen(options_.http, clock, tls_.get()));
-  RETURN_IF_ERROR(ListenForHttpData());
+  ASSIGN_OR_RETURN(auto http_data, ListenForHttpData());
 
   RETURN_IF_ERROR(StartNode());
 
-  auto clients = GrpcServer::Start(ClientPortOptions(), clock, node_->key_value_service(),
+  auto clients = GrpcServer::Start(ClientPortOptions(), &*entry_, node_->key_value_service(),
                                    node_->admin_service());
   if (!clients.ok()) {
     node_->Stop();
     return clients.status();
   }
-  clients_ = *std::move(clients);
-  if (http_data_) {
-    http_data_->Start(node_->key_value_service(), node_->watch_service(), &admission_,
-                      clients_->request_metrics());
+  fronts_.push_back(*std::move(clients));
+  if (http_data) {
+    http_data->Start(node_->key_value_service(), node_->watch_service(), &*entry_);
+    fronts_.push_back(std::move(http_data));
   }
   http_->Start(
       {.readiness = [this] { return node_->readiness(); },
@@ -283,38 +283,43 @@ absl::Status Process::Start() {
 absl::Status Process::StartNode() {
   // Other accounts must not read the data. If mkdir fails, the node reports why.
   mkdir(options_.data_dir.c_str(), S_IRWXU);
-  NodeOptions node = ToNodeOptions(options_, size_, &admission_, &audit_);
+  NodeOptions node = ToNodeOptions(options_, size_, &*entry_, &audit_);
   node.reclaimer = &reclaimer_;
   node_ = std::make_unique<Node>(runtime_.runtime(), std::move(node));
   return node_->Start();
 }
 
-absl::Status Process::ListenForHttpData() {
+absl::StatusOr<std::unique_ptr<HttpDataServer>> Process::ListenForHttpData() {
   if (options_.http_data.empty()) {
-    return absl::OkStatus();
+    return nullptr;
   }
   const HttpConnectionLimits limits = HttpDataLimits(options_, connections_.clients);
-  ASSIGN_OR_RETURN(http_data_, HttpDataServer::Listen(options_.http_data, limits,
-                                                      runtime_.runtime().clock, tls_.get()));
+  ASSIGN_OR_RETURN(auto server, HttpDataServer::Listen(options_.http_data, limits,
+                                                       runtime_.runtime().clock, tls_.get()));
   connections_.clients = std::max<size_t>(connections_.clients - limits.connections_max, 1);
   LogInfo("kvd/http_data",
           {{"listen", options_.http_data}, {"connections_max", limits.connections_max}});
-  return absl::OkStatus();
+  return server;
 }
 
 GrpcServerOptions Process::ClientPortOptions() {
   GrpcServerOptions options{.listen = options_.listen, .loop = &grpc_, .tls = tls_.get()};
   // Authentication needs this mode, which does not change while the node runs.
   options.authenticates_first = options_.tls == TlsMode::kRequire;
+  options.watches = node_->watch_service();
+  LimitClientPort(options_, connections_, size_.memory_limit_bytes, &options);
+  return options;
+}
+
+RequestEntryOptions Process::EntryOptions() {
+  RequestEntryOptions options{.limits = AdmissionLimits::For(size_.memory_limit_bytes),
+                              .memory_bytes = ResidentBytes};
   options.observe.registry = runtime_.runtime().metrics;
   options.observe.slow_request = std::chrono::milliseconds(options_.slow_request_ms);
-  options.observe.keyspace_exists = [node = node_.get()](const std::string& name) {
-    const auto view = node->cluster_view();
+  options.observe.keyspace_exists = [this](const std::string& name) {
+    const auto view = node_->cluster_view();
     return view != nullptr && view->keyspace(name) != nullptr;
   };
-  options.admission = &admission_;
-  options.watches = node_->watch_service();
-  LimitClientPort(options_, connections_, &options);
   options.return_memory = [background = runtime_.runtime().background] {
     background->Post(ReturnFreeMemory);
   };
@@ -326,7 +331,9 @@ void Process::FollowReadiness() {
   if (logged_readiness_ == now.Reason()) {
     return;
   }
-  clients_->SetServing(now.ready());
+  for (const auto& front : fronts_) {
+    front->SetServing(now.ready());
+  }
   if (now.ready()) {
     const PeerSelf identity = node_->identity();
     LogInfo("kvd/ready", {{"node_id", identity.node_id.value()},
@@ -373,30 +380,26 @@ void Process::HandOver() {
 }
 
 void Process::Stop() {
-  clients_->SetServing(false);
-  // Watches never end by themselves. Their clients can resume on other nodes meanwhile.
-  clients_->EndWatches();
-  if (http_data_) {
-    http_data_->EndWatches();
+  for (const auto& front : fronts_) {
+    front->SetServing(false);
+    // Watches never end by themselves. Their clients can resume on other nodes meanwhile.
+    front->EndWatches();
   }
   HandOver();
   http_.reset();
-  // The node ends what is open after its grace, and those answers leave while the port still
-  // drains.
-  auto drained = std::async(std::launch::async, [this] { clients_->Drain(kDrainTime); });
-  auto http_drained = std::async(std::launch::async, [this] {
-    if (http_data_) {
-      http_data_->Drain(kDrainTime);
-    }
-  });
+  // The node ends open requests after the grace time, and those answers leave while the ports
+  // drain.
+  std::vector<std::future<void>> drains;
+  for (const auto& front : fronts_) {
+    drains.push_back(std::async(std::launch::async, &Front::Drain, front.get(), kDrainTime));
+  }
   const auto grace_ends = std::chrono::steady_clock::now() + kGraceTime;
-  drained.wait_until(grace_ends);
-  http_drained.wait_until(grace_ends);
+  for (const auto& drain : drains) {
+    drain.wait_until(grace_ends);
+  }
   node_->Stop();
-  drained.get();
-  http_drained.get();
-  http_data_.reset();
-  clients_.reset();
+  std::ranges::for_each(drains, &std::future<void>::get);
+  fronts_.clear();
 }
 
 // Exits the process if shutdown hangs. The data directory is crash-safe at every instant.

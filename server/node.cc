@@ -148,11 +148,6 @@ void Node::ComposeKeyValue() {
   parts.admitted_for_nodes = std::make_unique<AdmittedService>(
       &parts.context, parts.window.get(), parts.served_on_loops.get(), /*forwarded=*/true);
   parts.for_nodes = Guarded(parts.guard.get(), parts.admitted_for_nodes.get(), CallOrigin::kNode);
-  Admission* admission = options_.admission;
-  if (admission == nullptr) {
-    parts.own_admission = std::make_unique<Admission>(AdmissionLimits());
-    admission = parts.own_admission.get();
-  }
   parts.requests = std::make_unique<RequestExchange>(
       RequestExchange::Parts{.clock = parts.context.clock,
                              .control = parts.context.control,
@@ -161,7 +156,7 @@ void Node::ComposeKeyValue() {
                              .liveness = parts.liveness.get(),
                              .view = &parts.view,
                              .here = parts.for_nodes.get(),
-                             .admission = admission,
+                             .entry = options_.entry,
                              .metrics = runtime_.metrics.get(),
                              .nonce = parts.identity.nonce,
                              .silence_max = options_.membership.dead_after / 2});

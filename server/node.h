@@ -31,7 +31,7 @@ struct Options;
 
 namespace quorate {
 
-class Admission;
+class RequestEntry;
 class AuditLog;
 class ClusterView;
 class LogWriter;
@@ -80,9 +80,8 @@ struct NodeOptions {
   // Consistency checks between the replicas of Raft partitions.
   ConsistencyCheckOptions data_checks;
   WatchLimits watches;
-  // The admission control of the client ports, which then covers forwarded requests too. It must
-  // outlive the node. If null, forwarded requests get their own default limits.
-  Admission* admission = nullptr;
+  // Forwarded requests share it with the fronts. It is required, and must outlive the node.
+  RequestEntry* entry = nullptr;
   // The node's ports reject plaintext. With authentication on, this must hold for every node.
   bool requires_tls = false;
   // Clients must authenticate to this node even while the cluster has authentication off.

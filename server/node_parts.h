@@ -15,7 +15,6 @@
 #include "server/cluster/state/meta_group.h"
 #include "server/cluster/state/state_publisher.h"
 #include "server/cluster/state/stored_state.h"
-#include "server/entry/admission.h"
 #include "server/exchange/page_exchange.h"
 #include "server/exchange/read_index_exchange.h"
 #include "server/exchange/replica_reader.h"
@@ -64,8 +63,7 @@ struct NodeParts {
   NodeIdentity identity;  // as of this start
   ReplicaHost::Options replication;
   internal::v1::ClusterState cached;
-  StoredState stored;                        // the on-disk layout of `cached`
-  std::unique_ptr<Admission> own_admission;  // used without NodeOptions::admission
+  StoredState stored;  // the on-disk layout of `cached`
 
   // Request handlers use `calls`, a runtime whose clock and control loop timers come from
   // `call_time`. This lets Stop expire all their deadlines at once.

@@ -59,6 +59,7 @@ struct RunningNode {
   ProductionRuntime runtime;
   Runtime seams;
   EventLoop holder{"held-answers", runtime.runtime().clock};
+  RequestEntry entry{{}, seams.clock};
   std::unique_ptr<Node> node;
   std::unique_ptr<FaultyKeyValueService> key_value;
   std::unique_ptr<GrpcServer> server;
@@ -73,13 +74,14 @@ absl::Status RunningNode::Start(const std::string& data_dir, const std::string& 
   options.peer_address = endpoint;
   options.http_address = endpoint;
   options.cache_bytes = kCacheBytes;
+  options.entry = &entry;
   options.version = QUORATE_VERSION;
   node = std::make_unique<Node>(seams, std::move(options));
   RETURN_IF_ERROR(node->Start());
   key_value = std::make_unique<FaultyKeyValueService>(node->key_value_service(), faults,
                                                       seams.clock, &holder);
   ASSIGN_OR_RETURN(server, GrpcServer::Start({.listen = endpoint, .watches = node->watch_service()},
-                                             seams.clock, key_value.get(), node->admin_service()));
+                                             &entry, key_value.get(), node->admin_service()));
   return absl::OkStatus();
 }
 

@@ -271,4 +271,24 @@ uint64_t Admission::taken_total() const {
   return sum;
 }
 
+absl::Status AdmissionTicket::ChargePage(size_t bytes) {
+  // One value may exceed the whole limit, so any page fits while others hold less than this part.
+  constexpr size_t kAlonePart = 16;
+  const size_t most = admission_->BoundOf(kind_).bytes_max;
+  const size_t others = admission_->UsageOf(kind_).bytes - bytes_;
+  const bool grows = bytes > expected_bytes_;
+  Answered(bytes);
+  if (!grows || others < most / kAlonePart || others + bytes_ <= most) {
+    return absl::OkStatus();
+  }
+  // Produce and count the same error that a new scan would get.
+  absl::Status full = admission_->Enter(kind_, 0, keyspace_);
+  if (full.ok()) {
+    admission_->Leave(kind_, 0, keyspace_);
+  } else {
+    Answered(0);
+  }
+  return full;
+}
+
 }  // namespace quorate

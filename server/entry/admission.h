@@ -244,13 +244,14 @@ class AdmissionTicket {
     }
     return status;
   }
-  // Replaces the expected response size with the actual one. Call it after Enter.
+  // Replaces the expected or previous response size with this one. Call it after Enter.
   void Answered(size_t bytes) {
     admission_->Answered(kind_, expected_bytes_, bytes, keyspace_);
-    bytes_ += bytes - expected_bytes_;
+    bytes_ += bytes - std::exchange(expected_bytes_, bytes);
   }
+  // As Answered, but fails and charges nothing if the page exceeds the limit for all scans.
+  [[nodiscard]] absl::Status ChargePage(size_t bytes);
   void CountShed() { admission_->CountShed(kind_); }
-  // These hold until Answered.
   [[nodiscard]] size_t request_bytes() const { return bytes_ - expected_bytes_; }
   [[nodiscard]] size_t expected_bytes() const { return expected_bytes_; }
 

@@ -2,8 +2,8 @@
 
 #include <utility>
 
-#include "internal/v1/caller.pb.h"
 #include "proto/error_detail.h"
+#include "server/entry/incoming_request.h"
 
 namespace quorate {
 namespace {
@@ -28,31 +28,28 @@ class OpenWatch::Waiter {
     MutexLock lock(&mutex_);
     return std::exchange(reply_, nullptr);
   }
+  void OnReply(absl::StatusOr<kv::v1::WatchResponse> message) {
+    if (auto reply = Take()) {
+      reply(std::move(message));
+    }
+  }
+  void OnDropped() { OnReply(WatchedNodeStops()); }
 
  private:
   Mutex mutex_;
   Reply<kv::v1::WatchResponse> reply_ ABSL_GUARDED_BY(mutex_);
 };
 
-// Answers the waiter even if the service drops it.
-class OpenWatch::ServiceReply {
+class OpenWatch::FirstMessage final : public IncomingRequest<kv::v1::WatchRequest> {
  public:
-  explicit ServiceReply(std::shared_ptr<Waiter> waiter) : waiter_(std::move(waiter)) {}
-  ServiceReply(ServiceReply&&) noexcept = default;
-  ServiceReply& operator=(ServiceReply&&) = delete;
-  ~ServiceReply() {
-    if (waiter_ != nullptr) {
-      (*this)(WatchedNodeStops());
-    }
-  }
-  void operator()(absl::StatusOr<kv::v1::WatchResponse> message) {
-    if (auto reply = std::exchange(waiter_, nullptr)->Take()) {
-      reply(std::move(message));
-    }
-  }
+  using IncomingRequest::IncomingRequest;
+
+  Reply<kv::v1::WatchResponse> reply;
 
  private:
-  std::shared_ptr<Waiter> waiter_;
+  void Respond(absl::StatusOr<kv::v1::WatchResponse> message) override {
+    reply(std::move(message));
+  }
 };
 
 void OpenWatches::EndAll() {
@@ -85,33 +82,29 @@ OpenWatch::~OpenWatch() {
 void OpenWatch::Begin(const kv::v1::WatchRequest* request,
                       std::shared_ptr<const internal::v1::Caller> caller) {
   request_ = request;
-  peer_ = caller->address();
-  observation_.Begin(all_->metrics_, &request->header(), all_->clock_->Now());
-  CallContext context;
-  context.deadline = MonotonicTime::max();
-  context.trace_id = request->header().trace().trace_id();
-  context.caller = std::move(caller);
-  MutexLock lock(&mutex_);
-  if (end_.ok()) {
-    stream_ = all_->service_->Watch(context, *request);
-  }
+  caller_ = std::move(caller);
 }
 
 void OpenWatch::Next(Reply<kv::v1::WatchResponse> reply) {
   MutexLock lock(&mutex_);
   if (!std::exchange(asked_, true)) {
-    reply = [this,
-             first = std::move(reply)](absl::StatusOr<kv::v1::WatchResponse> message) mutable {
-      Observe(message.status());
-      first(std::move(message));
-    };
-  }
-  if (!end_.ok()) {
+    const auto first = std::make_shared<FirstMessage>(all_->entry_, all_->method_, *request_);
+    first->reply = std::move(reply);
+    std::unique_ptr<WatchStream> stream;
+    first->Enter({.caller = caller_, .deadline = MonotonicTime::max(), .refusal = end_},
+                 [&](const auto& context, const auto& /*copy*/, auto observed) {
+                   stream = all_->service_->Watch(context, *request_);
+                   waiter_->Put(std::move(observed));
+                 });
+    stream_ = std::move(stream);
+  } else if (end_.ok()) {
+    waiter_->Put(std::move(reply));
+  } else {
     reply(end_);
-    return;
   }
-  waiter_->Put(std::move(reply));
-  stream_->Next(ServiceReply(waiter_));
+  if (end_.ok()) {
+    stream_->Next(ReplyOnce<Waiter, kv::v1::WatchResponse>(waiter_));
+  }
 }
 
 void OpenWatch::End(const absl::Status& why) {
@@ -123,13 +116,6 @@ void OpenWatch::End(const absl::Status& why) {
   if (reply) {
     reply(end_);
   }
-}
-
-void OpenWatch::Observe(const absl::Status& status) {
-  observation_.End(status, *all_->clock_, [this] {
-    return RequestDescription{
-        .peer = peer_, .header = &request_->header(), .key_bytes = request_->key().size()};
-  });
 }
 
 }  // namespace quorate

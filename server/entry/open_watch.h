@@ -4,25 +4,23 @@
 #include <atomic>
 #include <memory>
 #include <set>
-#include <string>
 
 #include "common/mutex.h"
-#include "server/entry/request_metrics.h"
+#include "server/entry/request_entry.h"
 #include "server/entry/services.h"
 
 namespace quorate {
 
 class OpenWatch;
 
-// Tracks a port's watches, so that a stopping node can end them. They bypass admission control,
-// because the service limits their number and memory.
+// Tracks a port's watches, so that a stopping node can end them.
 //
 // The port's server owns it, and it outlives its watches. It is thread-safe.
 class OpenWatches {
  public:
   // Without a service every watch is UNIMPLEMENTED.
-  OpenWatches(WatchService* service, RequestMethodMetrics* metrics, const Clock* clock)
-      : service_(service), metrics_(metrics), clock_(clock) {}
+  OpenWatches(WatchService* service, RequestEntry* entry)
+      : service_(service), entry_(entry), method_(entry->MethodFor<kv::v1::WatchRequest>()) {}
 
   // Ends all current and future watches with SHUTTING_DOWN, without waiting for clients or replies.
   // Afterwards no WatchStream is left, and the service is never called again.
@@ -33,8 +31,8 @@ class OpenWatches {
   friend class OpenWatch;
 
   WatchService* const service_;
-  RequestMethodMetrics* const metrics_;
-  const Clock* const clock_;
+  RequestEntry* const entry_;
+  const EntryMethod method_;
   std::atomic<bool> ended_{false};  // set under the lock
   Mutex mutex_;
   std::set<OpenWatch*> watches_ ABSL_GUARDED_BY(mutex_);
@@ -53,7 +51,7 @@ class OpenWatch {
 
   // Call it once, before Next. `request` must outlive the watch.
   void Begin(const kv::v1::WatchRequest* request,
-             std::shared_ptr<const internal::v1::Caller> caller) ABSL_LOCKS_EXCLUDED(mutex_);
+             std::shared_ptr<const internal::v1::Caller> caller);
   // Like WatchStream::Next, but replies even if the service drops the callback. `reply` may run
   // under the watch's lock, so it must not call the watch.
   void Next(Reply<kv::v1::WatchResponse> reply) ABSL_LOCKS_EXCLUDED(mutex_);
@@ -62,15 +60,12 @@ class OpenWatch {
 
  private:
   class Waiter;
-  class ServiceReply;
-
-  void Observe(const absl::Status& status);
+  class FirstMessage;
 
   OpenWatches* const all_;
   const std::shared_ptr<Waiter> waiter_;
   const kv::v1::WatchRequest* request_ = nullptr;
-  std::string peer_;
-  RequestObservation observation_;
+  std::shared_ptr<const internal::v1::Caller> caller_;
 
   // Serializes calls to the stream. The service's replies never take it.
   Mutex mutex_;

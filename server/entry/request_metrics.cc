@@ -95,6 +95,7 @@ RequestMetrics::RequestMetrics(RequestMetricsOptions options)
                     .With({})) {}
 
 RequestMethodMetrics* RequestMetrics::MethodOf(const std::string& name) {
+  const MutexLock lock(&mutex_);
   auto& method = methods_[name];
   if (method == nullptr) {
     method = std::make_unique<RequestMethodMetrics>(name, this);

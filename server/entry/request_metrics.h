@@ -63,12 +63,11 @@ class RequestMethodMetrics {
   absl::flat_hash_map<std::string, std::unique_ptr<Series>> keyspaces_ ABSL_GUARDED_BY(mutex_);
 };
 
-// Request metrics by method and keyspace. The gRPC server owns it, and it outlives all requests.
+// Request metrics by method and keyspace. The RequestEntry owns it. It is thread-safe.
 class RequestMetrics {
  public:
   explicit RequestMetrics(RequestMetricsOptions options);
 
-  // Call it only during start-up.
   RequestMethodMetrics* MethodOf(const std::string& name);
   [[nodiscard]] RequestLog& log() { return log_; }
 
@@ -81,7 +80,8 @@ class RequestMetrics {
   MetricFamily<Histogram>& latency_;
   MetricFamily<Counter>& errors_;
   Counter& failures_;
-  std::map<std::string, std::unique_ptr<RequestMethodMetrics>> methods_;
+  Mutex mutex_;
+  std::map<std::string, std::unique_ptr<RequestMethodMetrics>> methods_ ABSL_GUARDED_BY(mutex_);
 };
 
 // Measures one request from arrival to response. Begin and End may run on different threads.

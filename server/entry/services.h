@@ -1,4 +1,4 @@
-// A node's service interfaces. The ports call them in production, and the simulator directly.
+// A node's service interfaces. Requests reach them through an IncomingRequest.
 #ifndef SERVER_ENTRY_SERVICES_H_
 #define SERVER_ENTRY_SERVICES_H_
 
@@ -22,6 +22,10 @@ class Caller;
 namespace quorate {
 
 class AdmissionTicket;
+
+// The timeouts of requests whose callers give none.
+inline constexpr Duration kTimeoutDefault = std::chrono::seconds(5);
+inline constexpr Duration kAdminTimeoutDefault = std::chrono::seconds(30);
 
 // Per-request information that is passed down through the layers.
 struct CallContext {

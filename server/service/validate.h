@@ -18,7 +18,6 @@ inline constexpr size_t kTraceIdBytesMax = 32;
 inline constexpr uint32_t kTimeoutMsMax = 3'600'000;
 // header.fence = kLevelMark + n: the request needs feature level n.
 inline constexpr uint64_t kLevelMark = uint64_t{1} << 63;
-inline constexpr Duration kTimeoutDefault = std::chrono::seconds(5);
 
 [[nodiscard]] absl::Status CheckReadHeader(const kv::v1::RequestHeader& header);
 // Rejects other read modes and sessions. `what` names the operation in the error, in the plural.

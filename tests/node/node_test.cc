@@ -14,6 +14,7 @@
 #include "proto/error_detail.h"
 #include "server/cluster/state/cluster_state.h"
 #include "server/cluster/state/cluster_view.h"
+#include "server/entry/request_entry.h"
 #include "tests/sim/sim_env.h"
 #include "tests/sim/sim_runtime.h"
 
@@ -31,6 +32,7 @@ using std::chrono::seconds;
 class NodeTest : public ::testing::Test {
  protected:
   struct Machine {
+    std::unique_ptr<RequestEntry> entry;
     std::unique_ptr<SimRuntime> runtime;
     NodeOptions options;
     // Instead of the machine's own, once it has moved to another address.
@@ -57,6 +59,9 @@ class NodeTest : public ::testing::Test {
     options.address = address;
     Machine& machine = machines_.emplace_back();
     machine.runtime = std::make_unique<SimRuntime>(&scheduler_, &network_, options);
+    machine.entry =
+        std::make_unique<RequestEntry>(RequestEntryOptions(), &machine.runtime->clock());
+    machine.options.entry = machine.entry.get();
     machine.options.data_dir = machine.runtime->data_directory();
     machine.options.peer_address = address;
     machine.options.client_address = fmt::format("client-{}", i);

@@ -6,7 +6,6 @@
 #include <algorithm>
 #include <chrono>
 
-#include "proto/error_detail.h"
 #include "server/front/credentials.h"
 #include "server/runtime/tls/grpc_port.h"
 
@@ -62,24 +61,6 @@ std::shared_ptr<const internal::v1::Caller> CallerOf(const grpc::ServerContext& 
     credentials.authorization.emplace(found->second.data(), found->second.size());
   }
   return CallerOf(std::move(credentials));
-}
-
-CallContext MakeCallContext(const grpc::ServerContext& server_context,
-                            const kv::v1::RequestHeader* header, Duration default_timeout,
-                            const Clock& clock) {
-  const MonotonicTime now = clock.Now();
-  CallContext context;
-  context.deadline = ExplicitDeadline(server_context, header, now).value_or(now + default_timeout);
-  if (header != nullptr) {
-    context.trace_id = header->trace().trace_id();
-  }
-  return context;
-}
-
-absl::Status DroppedReplyError(bool writes) {
-  return MakeError(kv::v1::REASON_SHUTTING_DOWN,
-                   writes ? kv::v1::OUTCOME_UNKNOWN : kv::v1::OUTCOME_NOT_DONE,
-                   "the node is stopping and did not finish this request");
 }
 
 void CancelUnread(grpc::ServerContext& server_context) {

@@ -33,14 +33,12 @@ void GrpcService::RequestUnary(int index, grpc::ServerContext* context, grpc::By
 }
 
 absl::Status GrpcMethod::Authenticate(const std::shared_ptr<const internal::v1::Caller>& caller,
-                                      const Clock& clock) const {
+                                      const RequestEntry* request_entry) const {
   absl::Status status = authenticator == nullptr
                             ? absl::OkStatus()
                             : authenticator->Authenticate(caller, descriptor->name());
   if (!status.ok()) {
-    RequestObservation observation;
-    observation.Begin(metrics, nullptr, clock.Now());
-    observation.End(status, clock, [&] { return RequestDescription{.peer = caller->address()}; });
+    request_entry->CountRefusal(entry.metrics, caller->address(), status);
   }
   return status;
 }
@@ -77,7 +75,7 @@ void GrpcIncomingCall::Proceed(bool ok) {
   }
   AcceptNext();
   caller_ = CallerOf(server_context_);
-  if (const absl::Status status = called_->Authenticate(caller_, *clock_); !status.ok()) {
+  if (const absl::Status status = called_->Authenticate(caller_, request_entry_); !status.ok()) {
     Refuse(status);
     return;
   }

@@ -13,7 +13,7 @@
 #include <string>
 
 #include "absl/status/status.h"
-#include "server/entry/request_metrics.h"
+#include "server/entry/request_entry.h"
 #include "server/entry/services.h"
 #include "server/runtime/grpc_completion_loop.h"
 
@@ -53,7 +53,7 @@ struct GrpcMethod {
   GrpcService* service = nullptr;
   const google::protobuf::MethodDescriptor* descriptor = nullptr;
   KeyValueService* authenticator = nullptr;  // null: anybody may call it
-  RequestMethodMetrics* metrics = nullptr;   // null: not observed
+  EntryMethod entry{};
 
   [[nodiscard]] bool IsUnary() const { return service->IsUnary(*descriptor); }
   // `tag` completes when the headers of the next call have arrived, and if IsUnary its `request`.
@@ -69,7 +69,7 @@ struct GrpcMethod {
   }
   // A rejected caller counts as a request in the metrics.
   [[nodiscard]] absl::Status Authenticate(const std::shared_ptr<const internal::v1::Caller>& caller,
-                                          const Clock& clock) const;
+                                          const RequestEntry* request_entry) const;
 };
 
 // Reads only the header of an encoded request, if that comes first, as all usual encoders have it.
@@ -83,7 +83,8 @@ class GrpcIncomingCall : public GrpcTag {
   void Proceed(bool ok) final;
 
  protected:
-  GrpcIncomingCall(const GrpcMethod* method, const Clock* clock) : called_(method), clock_(clock) {}
+  GrpcIncomingCall(const GrpcMethod* method, const RequestEntry* entry)
+      : called_(method), request_entry_(entry) {}
   ~GrpcIncomingCall() = default;
 
   // The server is shutting down, and no call came.
@@ -102,7 +103,7 @@ class GrpcIncomingCall : public GrpcTag {
   enum class Phase : uint8_t { kAccepting, kReading, kAnswering };
 
   const GrpcMethod* const called_;
-  const Clock* const clock_;
+  const RequestEntry* const request_entry_;
   Phase phase_ = Phase::kAccepting;
 };
 

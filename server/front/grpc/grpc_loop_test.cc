@@ -48,7 +48,7 @@ class GrpcLoopTest : public testing::Test {
   void Start(bool authenticates_first = true) {
     auto server = GrpcServer::Start(
         {.listen = "127.0.0.1:0", .loop = &loop_, .authenticates_first = authenticates_first},
-        &clock_, &key_value_, &admin_);
+        &entry_, &key_value_, &admin_);
     ASSERT_TRUE(server.ok()) << server.status();
     server_ = *std::move(server);
     channel_ = grpc::CreateChannel(fmt::format("127.0.0.1:{}", server_->port()),
@@ -59,6 +59,7 @@ class GrpcLoopTest : public testing::Test {
   KernelClock clock_;
   FakeKeyValue key_value_;
   FakeAdmin admin_;
+  RequestEntry entry_{{}, &clock_};
   std::shared_ptr<grpc::Channel> channel_;
   std::unique_ptr<GrpcServer> server_;
 };

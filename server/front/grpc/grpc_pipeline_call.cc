@@ -57,86 +57,31 @@ void GrpcPipelines::Remove(GrpcPipelineCall* call) {
   calls_.erase(call);
 }
 
-// ---- One operation, from its arrival to its answer. Held by its reply, and by the service's use
-// of the request: a reply may come before the service has returned.
+// ---- One operation, from its arrival to its answer.
 
 template <class Request, class Response>
-class GrpcPipelineCall::Operation {
+class GrpcPipelineCall::Operation final : public IncomingRequest<Request> {
  public:
-  using Method = GrpcUnaryMethod<Request, Response>;
-
-  Operation(std::shared_ptr<GrpcPipelineCall> call, const Method* method, uint64_t id,
-            Request request)
-      : call_(std::move(call)),
-        method_(method),
-        id_(id),
-        request_(std::move(request)),
-        ticket_(call_->environment_.admission, method->kind) {}
-
-  static void Serve(const std::shared_ptr<Operation>& operation) {
-    Operation& self = *operation;
-    const Clock& clock = *self.call_->environment_.clock;
-    self.observation_.Begin(self.method_->metrics, HeaderOf(self.request_), clock.Now());
-    if (absl::Status admission =
-            self.ticket_.Enter(self.request_.ByteSizeLong(), KeyspaceInHeader(self.request_));
-        !admission.ok()) {
-      self.Reply(std::move(admission));
-      return;
-    }
-    CallContext context = MakeCallContext(self.call_->server_context_, HeaderOf(self.request_),
-                                          self.method_->default_timeout, clock);
-    context.trace = self.observation_.trace();
-    context.ticket = &self.ticket_;
-    context.caller = self.call_->caller_;
-    context.hold_request = [&operation] { return operation; };
-    self.method_->serve(context, self.request_, Replier(operation));
-  }
-
-  void Reply(absl::StatusOr<Response> answer) {
-    observation_.End(answer.status(), *call_->environment_.clock, [this] {
-      return RequestDescription{.peer = call_->server_context_.peer(),
-                                .header = HeaderOf(request_),
-                                .key_bytes = KeyBytesOf(request_)};
-    });
-    kv::v1::PipelineAnswer message;
-    message.set_id(id_);
-    if (answer.ok()) {
-      ticket_.Answered(answer->ByteSizeLong());
-      *FieldFor<Request>(&message) = *std::move(answer);
-    } else {
-      PutStatus(answer.status(), &message);
-    }
-    call_->Take({.message = std::move(message), .ticket = std::move(ticket_)});
-  }
-  [[nodiscard]] bool writes() const { return method_->writes; }
+  Operation(std::shared_ptr<GrpcPipelineCall> call, const EntryMethod& method, uint64_t id,
+            Request&& request)
+      : IncomingRequest<Request>(call->environment_.entry, method, std::move(request)),
+        call_(std::move(call)),
+        id_(id) {}
 
  private:
-  // As GrpcReplyOnce.
-  class Replier {
-   public:
-    explicit Replier(std::shared_ptr<Operation> operation) : operation_(std::move(operation)) {}
-    Replier(Replier&&) noexcept = default;
-    Replier& operator=(Replier&&) = delete;
-    ~Replier() {
-      if (operation_) {
-        operation_->Reply(DroppedReplyError(operation_->writes()));
-      }
+  void Respond(absl::StatusOr<Response> response) override {
+    kv::v1::PipelineAnswer message;
+    message.set_id(id_);
+    if (response.ok()) {
+      *FieldFor<Request>(&message) = *std::move(response);
+    } else {
+      PutStatus(response.status(), &message);
     }
-    void operator()(absl::StatusOr<Response> answer) {
-      QUORATE_CHECK(operation_ != nullptr);  // a second reply
-      std::exchange(operation_, nullptr)->Reply(std::move(answer));
-    }
-
-   private:
-    std::shared_ptr<Operation> operation_;
-  };
+    call_->Take({.message = std::move(message), .ticket = std::move(this->ticket())});
+  }
 
   const std::shared_ptr<GrpcPipelineCall> call_;
-  const Method* const method_;
   const uint64_t id_;
-  const Request request_;
-  AdmissionTicket ticket_;
-  RequestObservation observation_;
 };
 
 // ---- The stream.
@@ -172,7 +117,7 @@ void GrpcPipelineCall::OnAccepted(bool ok) {
   Accept(pipelines_, environment_);
   caller_ = CallerOf(server_context_);
   if (const absl::Status status =
-          pipelines_->methods_.pipeline.Authenticate(caller_, *environment_.clock);
+          pipelines_->methods_.pipeline.Authenticate(caller_, environment_.entry);
       !status.ok()) {
     End(status);
     return;
@@ -279,7 +224,7 @@ void GrpcPipelineCall::Serve(kv::v1::PipelineOperation& operation) {
     case Kind::REQUEST_NOT_SET:
       break;
   }
-  Answer answer{.message = {}, .ticket = {environment_.admission, RequestKind::kRead}};
+  Answer answer;
   answer.message.set_id(operation.id());
   PutStatus(known.ok() ? InvalidField("operations.request", "is missing") : known, &answer.message);
   Take(std::move(answer));
@@ -288,8 +233,11 @@ void GrpcPipelineCall::Serve(kv::v1::PipelineOperation& operation) {
 template <class Request, class Response>
 void GrpcPipelineCall::Serve(const GrpcUnaryMethod<Request, Response>& method, uint64_t id,
                              Request& request) {
-  using Call = Operation<Request, Response>;
-  Call::Serve(std::make_shared<Call>(shared_from_this(), &method, id, std::move(request)));
+  const MonotonicTime now = environment_.clock->Now();
+  const auto deadline = ExplicitDeadline(server_context_, &request.header(), now);
+  std::make_shared<Operation<Request, Response>>(shared_from_this(), method.entry, id,
+                                                 std::move(request))
+      ->Enter({.caller = caller_, .deadline = deadline, .time = now}, method.serve);
 }
 
 void GrpcPipelineCall::Take(Answer answer) {

@@ -88,7 +88,7 @@ class GrpcPipelineCall final : public std::enable_shared_from_this<GrpcPipelineC
   // A response that waits to be sent, with its admission ticket.
   struct Answer {
     kv::v1::PipelineAnswer message;
-    AdmissionTicket ticket;
+    std::optional<AdmissionTicket> ticket;
   };
   template <class Request, class Response>
   class Operation;
@@ -126,7 +126,7 @@ class GrpcPipelineCall final : public std::enable_shared_from_this<GrpcPipelineC
   std::unique_ptr<kv::v1::PipelineRequest> frame_;  // being read
   // The message being written, and the tickets of its responses.
   kv::v1::PipelineResponse message_;
-  std::vector<AdmissionTicket> tickets_;
+  std::vector<std::optional<AdmissionTicket>> tickets_;
 
   Mutex mutex_;
   // Keeps the call alive while gRPC events are pending.

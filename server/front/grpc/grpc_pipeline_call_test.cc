@@ -17,9 +17,8 @@
 #include "kv/v1/key_value.grpc.pb.h"
 #include "proto/grpc_status.h"
 #include "proto/result_status.h"
-#include "server/front/fake_admin.h"
-#include "server/front/fake_key_value.h"
 #include "server/front/grpc/grpc_server.h"
+#include "server/front/grpc/test_grpc_server.h"
 #include "server/runtime/grpc_completion_loop.h"
 #include "server/runtime/process_memory.h"
 
@@ -38,9 +37,10 @@ class GrpcPipelineCallTest : public testing::Test {
  protected:
   using Stream = grpc::ClientReaderWriter<PipelineRequest, PipelineResponse>;
 
-  void Start(GrpcServerOptions options = {}) {
+  void Start(TestServerOptions options = {}) {
     options.listen = "127.0.0.1:0";
-    auto server = GrpcServer::Start(options, &clock_, &key_value_, &admin_);
+    auto server =
+        GrpcServer::Start(options, &entry_.emplace(options, &clock_), &key_value_, &admin_);
     ASSERT_TRUE(server.ok()) << server.status();
     server_ = *std::move(server);
     stub_ = kv::v1::KeyValue::NewStub(grpc::CreateChannel(
@@ -83,6 +83,7 @@ class GrpcPipelineCallTest : public testing::Test {
   KernelClock clock_;
   FakeKeyValue key_value_;
   FakeAdmin admin_;
+  std::optional<RequestEntry> entry_;
   std::unique_ptr<GrpcServer> server_;
   std::unique_ptr<kv::v1::KeyValue::Stub> stub_;
   grpc::ClientContext context_;
@@ -210,7 +211,7 @@ TEST_F(GrpcPipelineCallTest, DroppedRepliesAreAnswersThatSayUnknown) {
 TEST_F(GrpcPipelineCallTest, TheNodesBoundsHoldForEachOperation) {
   std::promise<Reply<kv::v1::PutResponse>> held;
   key_value_.put = [&](const auto&, const auto&, auto reply) { held.set_value(std::move(reply)); };
-  GrpcServerOptions options;
+  TestServerOptions options;
   options.limits.writes.requests_max = 1;
   Start(options);
   PipelineRequest request;
@@ -324,7 +325,7 @@ TEST_F(GrpcPipelineCallTest, UnreadAnswersAreDroppedWithTheirStream) {
     response.set_value(std::string(size_t{1} << 20, 'x'));
     reply(std::move(response));
   };
-  GrpcServerOptions options;
+  TestServerOptions options;
   options.slow_reader_timeout = seconds(2);
   Start(options);
   PipelineRequest request;
@@ -373,7 +374,7 @@ class GrpcPipelineEventsTest : public testing::Test {
              }},
         {.clock = &clock_,
          .work = &*work_,
-         .admission = nullptr,
+         .entry = nullptr,
          .writes = &writes_,
          .corks = nullptr});
   }

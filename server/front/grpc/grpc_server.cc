@@ -15,7 +15,6 @@
 #include "grpc/health/v1/health.pb.h"
 #include "kv/v1/admin.pb.h"
 #include "kv/v1/key_value.pb.h"
-#include "server/entry/admission_metrics.h"
 #include "server/front/grpc/grpc_call.h"
 #include "server/front/grpc/grpc_pipeline_call.h"
 #include "server/front/grpc/grpc_reflection.h"
@@ -30,8 +29,6 @@ namespace {
 
 namespace health = grpc::health::v1;
 
-constexpr Duration kKeyValueTimeout = std::chrono::seconds(5);
-constexpr Duration kAdminTimeout = std::chrono::seconds(30);
 constexpr size_t kAcceptsPerRareMethod = 2;
 constexpr int kKeepaliveTimeMs = 10'000;
 // An idle gRPC client may read its socket only every 5 s, and answers a ping that late.
@@ -44,7 +41,6 @@ constexpr int kHeaderBytesMax = 16 << 10;
 constexpr Duration kTickInterval = std::chrono::milliseconds(100);
 // An idle node ticks less often, because wake-ups are its main cost.
 constexpr Duration kIdleTickInterval = std::chrono::milliseconds(500);
-constexpr Duration kReturnMemoryInterval = std::chrono::seconds(3);
 constexpr Duration kPipelinesInterval = std::chrono::seconds(10);
 // A node that stops waits no longer for a watcher that does not read.
 constexpr Duration kEndedWatchTimeout = std::chrono::milliseconds(500);
@@ -62,16 +58,13 @@ GrpcMethodsOf(const std::tuple<Rows...>& table);
 
 class GrpcServerImpl final : public GrpcServer {
  public:
-  GrpcServerImpl(const GrpcServerOptions& options, const Clock* clock, KeyValueService* key_value,
+  GrpcServerImpl(const GrpcServerOptions& options, RequestEntry* entry, KeyValueService* key_value,
                  AdminService* admin)
       : options_(options),
-        own_admission_(options.admission == nullptr ? std::make_unique<Admission>(options.limits)
-                                                    : nullptr),
-        admission_(own_admission_ ? *own_admission_ : *options.admission),
-        metrics_(options.observe),
-        clock_(clock),
+        entry_(entry),
+        clock_(&entry->clock()),
         services_{key_value, admin},
-        watches_(options.watches, metrics_.MethodOf("Watch"), clock) {}
+        watches_(options.watches, entry) {}
 
   ~GrpcServerImpl() override {
     // A scrape may ask until then. gRPC aborts the process when an operation is given to a queue
@@ -94,8 +87,7 @@ class GrpcServerImpl final : public GrpcServer {
 
   [[nodiscard]] int port() const override { return port_->acceptor().port(); }
   void SetServing(bool serving) override { serving_.store(serving); }
-  [[nodiscard]] size_t requests_inflight() const override { return admission_.requests(); }
-  [[nodiscard]] RequestMetrics* request_metrics() override { return &metrics_; }
+  [[nodiscard]] size_t requests_inflight() const override { return entry_->admission().requests(); }
   [[nodiscard]] size_t connections() const override { return port_->acceptor().connections(); }
 
   void EndWatches() override { watches_.EndAll(); }
@@ -123,7 +115,7 @@ class GrpcServerImpl final : public GrpcServer {
     *method = {.service = service,
                .descriptor = service->descriptor().FindMethodByName(name),
                .authenticator = services_.key_value,
-               .metrics = metrics_.MethodOf(name)};
+               .entry = {.metrics = entry_->metrics().MethodOf(name)}};
   }
 
   // Connects a gRPC method to the service as its row says, and starts to accept calls.
@@ -136,10 +128,7 @@ class GrpcServerImpl final : public GrpcServer {
                               Reply<Response> reply) {
       service->Call(call, request, std::move(reply));
     };
-    method->writes = row.writes();
-    method->kind = RequestKindOf<Request>();
-    const Duration usual = row.is_admin() ? kAdminTimeout : kKeyValueTimeout;
-    method->default_timeout = row.timeout == Duration::zero() ? usual : row.timeout;
+    method->entry = entry_->MethodFor<Request>();
     if constexpr (!std::is_same_v<Request, kv::v1::ScanRequest>) {  // that is a stream
       Accept(*method, row.is_admin() ? kAcceptsPerRareMethod : options_.accepts_per_method);
     }
@@ -168,15 +157,11 @@ class GrpcServerImpl final : public GrpcServer {
       const health::HealthCheckRequest& request) const;
 
   const GrpcServerOptions options_;
-  const std::unique_ptr<Admission> own_admission_;
-  Admission& admission_;
+  RequestEntry* const entry_;
   PendingWrites writes_;
   PendingWrites watch_writes_;
-  MonotonicTime memory_returned_{};
   MonotonicTime pipelines_checked_at_{};
-  uint64_t requests_seen_ = 0;
   std::atomic<uint64_t> unread_answers_{0};
-  RequestMetrics metrics_;
   std::vector<std::shared_ptr<void>> collectors_;
   const Clock* const clock_;
   const Services services_;
@@ -193,7 +178,6 @@ class GrpcServerImpl final : public GrpcServer {
 
   decltype(GrpcMethodsOf(kKeyValueMethods)) data_methods_;
   decltype(GrpcMethodsOf(kAdminMethods)) admin_methods_;
-  GrpcScanMethod scan_;
   GrpcWatchMethod watch_;
   GrpcPipelines pipelines_;
   GrpcUnaryMethod<health::HealthCheckRequest, health::HealthCheckResponse> check_;
@@ -249,7 +233,7 @@ absl::Status GrpcServerImpl::Listen() {
   if (!server_) {
     return absl::InternalError("gRPC refused the options of its server");
   }
-  environment_ = {clock_, &*work_, &admission_, &writes_, &port_->acceptor().corks(), &parser_};
+  environment_ = {clock_, &*work_, entry_, &writes_, &port_->acceptor().corks(), &parser_};
   AddCollectors();
   BindMethods();
   AcceptPipelines();
@@ -264,25 +248,13 @@ absl::Status GrpcServerImpl::Listen() {
 
 Duration GrpcServerImpl::Tick() {
   const MonotonicTime now = clock_->Now();
-  const MemoryLevel before = admission_.memory_level();
-  admission_.Tick(now, options_.memory_bytes ? options_.memory_bytes() : 0);
-  const MemoryLevel level = admission_.memory_level();
-  if (level != before) {
-    LogWarning("admission/memory", {{"level", MemoryLevelName(level)},
-                                    {"used_bytes", admission_.memory_bytes()},
-                                    {"limit_bytes", admission_.limits().memory_bytes_max}});
-  }
-  if (level != MemoryLevel::kNormal && options_.return_memory &&
-      now - memory_returned_ >= kReturnMemoryInterval) {
-    memory_returned_ = now;
-    options_.return_memory();
-  }
+  const bool is_busy = entry_->Tick();
   if (now - pipelines_checked_at_ >= kPipelinesInterval) {
     pipelines_checked_at_ = now;
     // gRPC ends no idle connection while a stream is open on it.
     pipelines_.CloseUnused(now - std::chrono::milliseconds(kConnectionIdleMs));
   }
-  const Duration timeout = admission_.IsCrowded()
+  const Duration timeout = entry_->admission().IsCrowded()
                                ? std::min(options_.slow_reader_timeout, kCrowdedReaderTimeout)
                                : options_.slow_reader_timeout;
   const bool stops = watches_.ended();
@@ -292,15 +264,11 @@ Duration GrpcServerImpl::Tick() {
     unread_answers_.fetch_add(cut, std::memory_order_relaxed);
     LogWarning("grpc_server/unread_answers", {{"requests_ended", cut}});
   }
-  const uint64_t seen_before = std::exchange(requests_seen_, admission_.taken_total());
-  const bool idle =
-      level == MemoryLevel::kNormal && requests_seen_ == seen_before && admission_.requests() == 0;
-  return idle && !stops ? kIdleTickInterval : kTickInterval;
+  return is_busy || stops ? kTickInterval : kIdleTickInterval;
 }
 
 void GrpcServerImpl::AddCollectors() {
-  MetricsRegistry& registry = *options_.observe.registry;
-  collectors_ = AddAdmissionMetrics(registry, &admission_);
+  MetricsRegistry& registry = entry_->registry();
   const auto add = [&](const char* name, const char* help, const char* kind, auto value) {
     collectors_.push_back(registry.AddCollector({.name = name, .help = help}, kind, [value] {
       return std::vector<Sample>{{.label_values = {}, .value = static_cast<double>(value())}};
@@ -320,10 +288,8 @@ void GrpcServerImpl::BindMethods() {
              data_methods_);
   std::apply([this](auto&... each) { (Bind(&each, &admin_, services_.admin), ...); },
              admin_methods_);
-  Name(&scan_, &key_value_, "Scan");
-  scan_.serve_page = DataMethod<kv::v1::ScanRequest>()->serve;
   for (size_t i = 0; i < options_.accepts_per_method; ++i) {
-    GrpcScanCall::Accept(&scan_, environment_);
+    GrpcScanCall::Accept(DataMethod<kv::v1::ScanRequest>(), environment_);
   }
 }
 
@@ -376,10 +342,10 @@ absl::StatusOr<health::HealthCheckResponse> GrpcServerImpl::CheckHealth(
 }  // namespace
 
 absl::StatusOr<std::unique_ptr<GrpcServer>> GrpcServer::Start(const GrpcServerOptions& options,
-                                                              const Clock* clock,
+                                                              RequestEntry* entry,
                                                               KeyValueService* key_value,
                                                               AdminService* admin) {
-  auto server = std::make_unique<GrpcServerImpl>(options, clock, key_value, admin);
+  auto server = std::make_unique<GrpcServerImpl>(options, entry, key_value, admin);
   RETURN_IF_ERROR(server->Listen());
   return server;
 }

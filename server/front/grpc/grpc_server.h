@@ -2,15 +2,14 @@
 #ifndef SERVER_FRONT_GRPC_GRPC_SERVER_H_
 #define SERVER_FRONT_GRPC_GRPC_SERVER_H_
 
-#include <functional>
 #include <memory>
 #include <string>
 
 #include "absl/status/statusor.h"
 #include "server/entry/admin_interface.h"
-#include "server/entry/admission.h"
-#include "server/entry/request_metrics.h"
+#include "server/entry/request_entry.h"
 #include "server/entry/services.h"
+#include "server/front/front.h"
 
 namespace quorate {
 
@@ -43,56 +42,29 @@ struct GrpcServerOptions {
   // gRPC's memory quota for all connections, or 0 for none. Above it, gRPC slows connections down
   // and then cancels requests that are still arriving.
   size_t network_bytes_max = size_t{512} << 20;
-  // The limits on requests in flight and on process memory.
-  AdmissionLimits limits{};
-  // If set, it replaces `limits` and is shared with other ports. It outlives the server, which
-  // ticks it.
-  Admission* admission = nullptr;
-  // Returns the process's memory usage, which is compared with the limits' memory_bytes_max.
-  std::function<size_t()> memory_bytes{};
-  // Called every few seconds under memory pressure to release free memory. It must not block.
-  std::function<void()> return_memory{};
   // A request is cancelled if its response stays unread for this long, or for kCrowdedReaderTimeout
   // while Admission::IsCrowded.
   Duration slow_reader_timeout = std::chrono::seconds(30);
   // Pending accepts per KeyValue method. A burst of this size bypasses gRPC's own queue.
   size_t accepts_per_method = 32;
-  // Configures request metrics and logging.
-  RequestMetricsOptions observe{};
   // Must live until EndWatches or Drain returns. If it is null, Watch returns UNIMPLEMENTED.
   WatchService* watches = nullptr;
 };
 
 // Decodes requests, calls the services, and writes each reply from the thread that produces it.
-// Every request is answered exactly once, even if a service drops it.
-//
-// main() owns it. To shut down, call Drain, stop the services (which completes all replies), and
-// then destroy the server, which waits for those replies.
-class GrpcServer {
+// Every node has this front, so its timer also ticks the RequestEntry.
+class GrpcServer : public Front {
  public:
-  // Starts serving. `clock` and the services must outlive the server. If it cannot listen on the
+  // Starts serving. `entry` and the services must outlive the server. If it cannot listen on the
   // address, the error gives the cause and a remedy.
   static absl::StatusOr<std::unique_ptr<GrpcServer>> Start(const GrpcServerOptions& options,
-                                                           const Clock* clock,
+                                                           RequestEntry* entry,
                                                            KeyValueService* key_value,
                                                            AdminService* admin);
-  virtual ~GrpcServer() = default;
 
-  [[nodiscard]] virtual int port() const = 0;
-  // Sets the grpc.health.v1 status of the node and of each service, which starts as not serving.
-  // This is thread-safe.
-  virtual void SetServing(bool serving) = 0;
   // Requests being served or answered.
   [[nodiscard]] virtual size_t requests_inflight() const = 0;
-  // Another port may share these metrics. They live as long as the server.
-  [[nodiscard]] virtual RequestMetrics* request_metrics() = 0;
   [[nodiscard]] virtual size_t connections() const = 0;
-  // Ends all current and future watches with SHUTTING_DOWN, without waiting for their clients. No
-  // WatchStream is left when it returns.
-  virtual void EndWatches() = 0;
-  // Ends the watches, rejects new requests, waits up to `grace` for those in flight, and cancels
-  // the rest. Call it once.
-  virtual void Drain(Duration grace) = 0;
 };
 
 }  // namespace quorate

@@ -20,8 +20,7 @@
 #include "kv/v1/key_value.grpc.pb.h"
 #include "proto/error_detail.h"
 #include "proto/grpc_status.h"
-#include "server/front/fake_admin.h"
-#include "server/front/fake_key_value.h"
+#include "server/front/grpc/test_grpc_server.h"
 
 namespace quorate {
 namespace {
@@ -35,11 +34,10 @@ constexpr seconds kPatience(60);
 
 class GrpcServerTest : public testing::Test {
  protected:
-  void Start(GrpcServerOptions options = {}) {
+  void Start(TestServerOptions options = {}) {
     options.listen = "127.0.0.1:0";
-    auto server = GrpcServer::Start(options, &clock_, &key_value_, &admin_);
-    ASSERT_TRUE(server.ok()) << server.status();
-    server_ = *std::move(server);
+    entry_.emplace(options, &clock_);
+    server_ = GrpcServer::Start(options, &*entry_, &key_value_, &admin_).value();
     channel_ = grpc::CreateChannel(fmt::format("127.0.0.1:{}", server_->port()),
                                    grpc::InsecureChannelCredentials());
     stub_ = kv::v1::KeyValue::NewStub(channel_);
@@ -116,6 +114,7 @@ class GrpcServerTest : public testing::Test {
   KernelClock clock_;
   FakeKeyValue key_value_;
   FakeAdmin admin_;
+  std::optional<RequestEntry> entry_;
   std::atomic<int> pages_{0};
   std::unique_ptr<GrpcServer> server_;
   std::shared_ptr<grpc::Channel> channel_;
@@ -150,7 +149,7 @@ TEST_F(GrpcServerTest, ServesManyCallsAtOnceFromAnotherThread) {
       done(std::move(response));
     });
   };
-  GrpcServerOptions options;
+  TestServerOptions options;
   options.polling_threads = 2;
   options.accepts_per_method = 2;
   Start(options);
@@ -244,7 +243,7 @@ TEST_F(GrpcServerTest, RefusesBeyondItsBoundAndRecovers) {
     }
     held.set_value(std::move(reply));
   };
-  GrpcServerOptions options;
+  TestServerOptions options;
   options.limits.writes.requests_max = 1;
   Start(options);
   auto first = std::async(std::launch::async, [&] { return Put("first"); });
@@ -268,7 +267,7 @@ TEST_F(GrpcServerTest, RefusesBeyondItsBoundAndRecovers) {
 TEST_F(GrpcServerTest, RefusesBeyondItsBoundOfBytes) {
   std::promise<Reply<kv::v1::PutResponse>> held;
   key_value_.put = [&](const auto&, const auto&, auto reply) { held.set_value(std::move(reply)); };
-  GrpcServerOptions options;
+  TestServerOptions options;
   options.limits.writes.bytes_max = 1000;
   Start(options);
   auto first = std::async(std::launch::async, [&] { return Put(std::string(5000, 'x')); });
@@ -281,7 +280,7 @@ TEST_F(GrpcServerTest, RefusesBeyondItsBoundOfBytes) {
 TEST_F(GrpcServerTest, ShedsWhileMemoryIsShortAndAsksForItBack) {
   std::atomic<size_t> memory{0};
   std::atomic<int> asked{0};
-  GrpcServerOptions options;
+  TestServerOptions options;
   options.limits.memory_bytes_max = 1000;
   options.memory_bytes = [&] { return memory.load(); };
   options.return_memory = [&] { ++asked; };
@@ -308,7 +307,7 @@ TEST_F(GrpcServerTest, ShedsWhileMemoryIsShortAndAsksForItBack) {
 }
 
 TEST_F(GrpcServerTest, ClosesConnectionsAboveTheirBound) {
-  GrpcServerOptions options;
+  TestServerOptions options;
   options.connections_max = 2;
   Start(options);
   const auto get = [&](const std::shared_ptr<grpc::Channel>& channel) {
@@ -345,7 +344,7 @@ TEST_F(GrpcServerTest, ScanOfASlowReaderIsCutOff) {
     page.set_next_page_token("more");
     reply(std::move(page));
   };
-  GrpcServerOptions options;
+  TestServerOptions options;
   options.slow_reader_timeout = seconds(5);  // the reader gets its first part in that time
   Start(options);
   grpc::ClientContext context;
@@ -364,7 +363,7 @@ TEST_F(GrpcServerTest, UnreadAnswerIsDropped) {
     response.set_value(std::string(size_t{8} << 20, 'x'));
     reply(std::move(response));
   };
-  GrpcServerOptions options;
+  TestServerOptions options;
   options.slow_reader_timeout = seconds(5);  // the reader gets its first part in that time
   Start(options);
   grpc::ClientContext context;
@@ -468,7 +467,7 @@ TEST_F(GrpcServerTest, PagesOfAllScansTogetherHaveABound) {
     page.set_next_page_token("more");
     reply(std::move(page));
   };
-  GrpcServerOptions options;
+  TestServerOptions options;
   options.limits.scans.bytes_max = size_t{8} << 20;
   Start(options);
   kv::v1::ScanRequest request;
@@ -557,9 +556,9 @@ TEST_F(GrpcServerTest, AnotherServerMayComeFirst) {
 
 TEST_F(GrpcServerTest, TakenPortIsNamed) {
   Start();
-  GrpcServerOptions options;
+  TestServerOptions options;
   options.listen = fmt::format("127.0.0.1:{}", server_->port());
-  const auto second = GrpcServer::Start(options, &clock_, &key_value_, &admin_);
+  const auto second = GrpcServer::Start(options, &*entry_, &key_value_, &admin_);
   ASSERT_FALSE(second.ok());
   EXPECT_THAT(std::string(second.status().message()),
               HasSubstr(fmt::format("port {} is taken", server_->port())));

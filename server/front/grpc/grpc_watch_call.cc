@@ -15,7 +15,7 @@ void GrpcWatchCall::Accept(const GrpcWatchMethod* method, const GrpcCallEnvironm
 }
 
 GrpcWatchCall::GrpcWatchCall(const GrpcWatchMethod* method, const GrpcCallEnvironment& environment)
-    : GrpcIncomingCall(method, environment.clock),
+    : GrpcIncomingCall(method, environment.entry),
       method_(method),
       environment_(environment),
       stream_(&server_context_),

@@ -13,10 +13,9 @@
 #include "kv/v1/key_value.grpc.pb.h"
 #include "proto/error_detail.h"
 #include "proto/grpc_status.h"
-#include "server/front/fake_admin.h"
-#include "server/front/fake_key_value.h"
 #include "server/front/fake_watches.h"
 #include "server/front/grpc/grpc_server.h"
+#include "server/front/grpc/test_grpc_server.h"
 
 namespace quorate {
 namespace {
@@ -55,7 +54,8 @@ class GrpcWatchCallTest : public testing::Test {
     options_.watches = &watches_;
   }
   void Start() {
-    server_ = *GrpcServer::Start(options_, &clock_, &key_value_, &admin_);
+    server_ =
+        *GrpcServer::Start(options_, &entry_.emplace(options_, &clock_), &key_value_, &admin_);
     // Or the client's window would grow by what nobody reads.
     grpc::ChannelArguments arguments;
     arguments.SetInt(GRPC_ARG_HTTP2_BDP_PROBE, 0);
@@ -71,8 +71,9 @@ class GrpcWatchCallTest : public testing::Test {
   KernelClock clock_;
   FakeKeyValue key_value_;
   FakeAdmin admin_;
+  std::optional<RequestEntry> entry_;
   FakeWatches watches_;
-  GrpcServerOptions options_;
+  TestServerOptions options_;
   std::unique_ptr<GrpcServer> server_;
   std::unique_ptr<kv::v1::KeyValue::Stub> stub_;
 };

@@ -10,12 +10,13 @@
 
 #include "common/status_macros.h"
 #include "proto/error_detail.h"
+#include "server/entry/incoming_request.h"
 #include "server/front/http/http_answer.h"
 #include "server/front/http/http_exchange.h"
 #include "server/front/http/http_request.h"
 #include "server/front/http/http_transact.h"
 #include "server/front/http/http_watch_call.h"
-#include "server/service/validate.h"
+#include "server/front/scan_pages.h"
 
 namespace quorate {
 namespace {
@@ -26,16 +27,9 @@ constexpr size_t kFirstBodyBytes = size_t{16} << 10;
 constexpr size_t kThreadsForOneScan = 4;
 constexpr size_t kThreadsForOneWatch = 2;
 constexpr uint32_t kScanRetryDelayMs = 1000;
-// A page of any size is sent while all other scans hold less than this part of their bound.
-constexpr size_t kPageAlonePart = 16;
 
 absl::Status EndedEarly(kv::v1::Reason reason, bool maybe_done, const std::string& why) {
   return MakeError(reason, maybe_done ? kv::v1::OUTCOME_UNKNOWN : kv::v1::OUTCOME_NOT_DONE, why);
-}
-
-absl::Status NodeStops(bool maybe_done) {
-  return EndedEarly(kv::v1::REASON_SHUTTING_DOWN, maybe_done,
-                    "the node is stopping and did not finish this request");
 }
 
 // Only a client that has half-closed the connection sees this error.
@@ -44,30 +38,13 @@ absl::Status ClientLeft(bool maybe_done) {
                     "the client closed its side of the connection; keep it open until the answer");
 }
 
-// Applies the rule of GrpcScanCall::Charge to a scan whose `own` bytes are already counted.
-absl::Status CheckPageFits(Admission* admission, size_t own) {
-  const size_t most = admission->BoundOf(RequestKind::kScan).bytes_max;
-  const size_t all = admission->UsageOf(RequestKind::kScan).bytes;
-  if (all <= most || all < own + most / kPageAlonePart) {
-    return absl::OkStatus();
-  }
-  // Produce and count the same error that a new scan would get.
-  return AdmissionTicket(admission, RequestKind::kScan).Enter(0);
-}
-
 // What all requests of a server share. Outlives them.
 struct DataPort {
   std::string address;
   const Clock* clock = nullptr;
   const HttpConnections* connections = nullptr;
   KeyValueService* service = nullptr;
-  Admission* admission = nullptr;
-  RequestMethodMetrics* gets = nullptr;
-  RequestMethodMetrics* puts = nullptr;
-  RequestMethodMetrics* deletes = nullptr;
-  RequestMethodMetrics* touches = nullptr;
-  RequestMethodMetrics* transactions = nullptr;
-  RequestMethodMetrics* pages = nullptr;
+  RequestEntry* entry = nullptr;
   size_t scans_max = 0;
   std::atomic<size_t> scans{0};
   std::unique_ptr<HttpWatches> watches;
@@ -77,62 +54,27 @@ struct DataPort {
   size_t pending_calls ABSL_GUARDED_BY(mutex) = 0;
 };
 
-// One call of the service. Shared by the thread that asks and the service's reply, for either may
-// leave first; what the CallContext points to lives until both have.
-template <class Request, class Response>
-class ServiceCall {
+// One call of the service, for which a thread waits. Either of them may leave first.
+template <class Request, class Response = ResponseOf<Request>>
+class ServiceCall final : public IncomingRequest<Request> {
  public:
-  static constexpr bool kWrites = kMethodOf<Request>.writes();
-
-  ServiceCall(DataPort* port, RequestMethodMetrics* metrics, Request request, std::string peer)
-      : port_(port), metrics_(metrics), request_(std::move(request)), peer_(std::move(peer)) {
+  ServiceCall(DataPort* port, const Request& request)
+      : IncomingRequest<Request>(port->entry, port->entry->MethodFor<Request>(), request),
+        port_(port) {
     MutexLock lock(&port_->mutex);
     ++port_->pending_calls;
   }
   ~ServiceCall() {
-    ticket_.reset();  // while the server, and so the admission, is still there
+    this->ticket().reset();  // while the server, and so the entry, is still there
     MutexLock lock(&port_->mutex);
     --port_->pending_calls;
     port_->call_ended.NotifyAll();
   }
-  ServiceCall(const ServiceCall&) = delete;
-  ServiceCall& operator=(const ServiceCall&) = delete;
 
-  Request& request() { return request_; }
-
-  // Replaces the previous reservation.
-  absl::Status Admit(size_t bytes) {
-    return ticket_.emplace(port_->admission, RequestKindOf<Request>())
-        .Enter(bytes, KeyspaceInHeader(request_));
-  }
-  void Answered(size_t bytes) { ticket_->Answered(bytes); }
-
-  CallContext Begin(MonotonicTime deadline) {
-    observation_.Begin(metrics_, &request_.header(), port_->clock->Now());
-    CallContext context;
-    context.deadline = deadline;
-    context.trace = observation_.trace();
-    context.ticket = ticket_ ? &*ticket_ : nullptr;
-    context.given_up = given_up_;
-    return context;
-  }
-
-  // Once after Begin, on any thread.
-  void End(absl::StatusOr<Response> answer) {
-    observation_.End(answer.status(), *port_->clock, [this] {
-      RequestDescription description{.peer = peer_, .header = &request_.header()};
-      if constexpr (requires { request_.key(); }) {
-        description.key_bytes = request_.key().size();
-      }
-      return description;
-    });
-    MutexLock lock(&mutex_);
-    answer_ = std::move(answer);
-    ended_ = true;
-    has_ended_.NotifyOne();
-  }
-
-  absl::StatusOr<Response> Await(const HttpConnection& connection) {
+  absl::StatusOr<Response> Run(RequestArrival arrival, const HttpConnection& connection) {
+    constexpr bool kWrites = kMethodOf<Request>.writes();
+    const auto given_up = arrival.given_up = std::make_shared<std::atomic<bool>>(false);
+    this->Enter(std::move(arrival), port_->service);
     while (true) {
       {
         MutexLock lock(&mutex_);
@@ -145,45 +87,25 @@ class ServiceCall {
       }
       const bool is_over = port_->connections->IsOver();
       if (is_over || connection.ClientIsGone()) {
-        given_up_->store(true);
-        return is_over ? NodeStops(kWrites) : ClientLeft(kWrites);
+        given_up->store(true);
+        return is_over ? NodeStoppingError(kWrites) : ClientLeft(kWrites);
       }
     }
   }
 
  private:
+  void Respond(absl::StatusOr<Response> response) override {
+    MutexLock lock(&mutex_);
+    answer_ = std::move(response);
+    ended_ = true;
+    has_ended_.NotifyOne();
+  }
+
   DataPort* const port_;
-  RequestMethodMetrics* const metrics_;
-  Request request_;
-  const std::string peer_;
-  const std::shared_ptr<std::atomic<bool>> given_up_ = std::make_shared<std::atomic<bool>>(false);
-  std::optional<AdmissionTicket> ticket_;
-  RequestObservation observation_;
   Mutex mutex_;
   CondVar has_ended_;
   bool ended_ ABSL_GUARDED_BY(mutex_) = false;
   absl::StatusOr<Response> answer_ ABSL_GUARDED_BY(mutex_);
-};
-
-// Ends a ServiceCall exactly once, even if the service drops the reply.
-template <class Request, class Response>
-class ServiceCallReply {
- public:
-  using Own = ServiceCall<Request, Response>;
-  explicit ServiceCallReply(std::shared_ptr<Own> pending) : pending_(std::move(pending)) {}
-  ServiceCallReply(ServiceCallReply&&) noexcept = default;
-  ServiceCallReply& operator=(ServiceCallReply&&) = delete;
-  ~ServiceCallReply() {
-    if (pending_ != nullptr) {
-      pending_->End(NodeStops(Own::kWrites));
-    }
-  }
-  void operator()(absl::StatusOr<Response> answer) {
-    std::exchange(pending_, nullptr)->End(std::move(answer));
-  }
-
- private:
-  std::shared_ptr<Own> pending_;
 };
 
 // One request on its thread, from its head until its answer has left.
@@ -249,11 +171,9 @@ class DataCall {
     return Scan();
   }
 
-  template <class Response, class Request>
-  std::shared_ptr<ServiceCall<Request, Response>> NewServiceCall(RequestMethodMetrics* metrics,
-                                                                 const Request& request) {
-    auto pending = std::make_shared<ServiceCall<Request, Response>>(port_, metrics, request,
-                                                                    connection_->peer());
+  template <class Request>
+  std::shared_ptr<ServiceCall<Request>> NewServiceCall(const Request& request) {
+    auto pending = std::make_shared<ServiceCall<Request>>(port_, request);
     held_ = pending;
     return pending;
   }
@@ -261,38 +181,34 @@ class DataCall {
   // With an error in `allowed` the service is not asked, and the request is counted as refused.
   template <class Request, class Response>
   absl::StatusOr<Response> Ask(const std::shared_ptr<ServiceCall<Request, Response>>& pending,
-                               absl::Status allowed) {
+                               absl::Status allowed = absl::OkStatus()) {
     const MonotonicTime now = port_->clock->Now();
     if (port_->connections->draining()) {
-      allowed.Update(NodeStops(/*maybe_done=*/false));
+      allowed.Update(NodeStoppingError(/*maybe_done=*/false));
     } else if (now - begun_ >= kHttpPollInterval && connection_->ClientIsGone()) {
       allowed.Update(ClientLeft(/*maybe_done=*/false));
     }
     // Without a timeout a scan may take any time, and each of its pages as long as a get.
     const MonotonicTime from = is_scanning_ && !request_.timeout ? now : begun_;
-    CallContext context = pending->Begin(from + request_.timeout.value_or(kTimeoutDefault));
-    context.caller = connection_->CallerWith(*head_);
-    if (context.deadline <= now) {
+    const MonotonicTime deadline = from + request_.timeout.value_or(kTimeoutDefault);
+    if (deadline <= now) {
       allowed.Update(EndedEarly(kv::v1::REASON_DEADLINE, /*maybe_done=*/false,
                                 "the timeout passed while the request was queued"));
     }
-    if (allowed.ok()) {
-      port_->service->Call(context, pending->request(),
-                           ServiceCallReply<Request, Response>(pending));
-    } else {
-      pending->End(std::move(allowed));
-    }
-    return pending->Await(*connection_);
+    return pending->Run({.caller = connection_->CallerWith(*head_),
+                         .deadline = deadline,
+                         .refusal = std::move(allowed)},
+                        *connection_);
   }
 
   HttpAnswer Get(const kv::v1::GetRequest& get) {
-    const auto pending = NewServiceCall<kv::v1::GetResponse>(port_->gets, get);
-    auto response = Ask(pending, pending->Admit(get.ByteSizeLong()));
+    const auto pending = NewServiceCall(get);
+    auto response = Ask(pending);
     if (!response.ok()) {
       return HttpErrorAnswer(response.status(), /*writes=*/false);
     }
     HttpAnswer answer = HttpGetAnswer(request_.conditions, *std::move(response));
-    pending->Answered(answer.body.size());
+    pending->ticket()->Answered(answer.body.size());
     return answer;
   }
 
@@ -321,7 +237,7 @@ class DataCall {
     begun_ += port_->clock->Now() - reading_from;
     if (!whole) {
       status.Update(port_->connections->draining()
-                        ? NodeStops(/*maybe_done=*/false)
+                        ? NodeStoppingError(/*maybe_done=*/false)
                         : InvalidField("body", fmt::format("broke off, was malformed or came too "
                                                            "slowly after {} bytes",
                                                            value.size())));
@@ -330,7 +246,7 @@ class DataCall {
   }
 
   HttpAnswer Put(const kv::v1::PutRequest& put, const HttpBodyReader& body) {
-    const auto pending = NewServiceCall<kv::v1::PutResponse>(port_->puts, put);
+    const auto pending = NewServiceCall(put);
     // Check the caller first, or an unauthorized body would take capacity from other writes.
     CallContext caller;
     caller.caller = connection_->CallerWith(*head_);
@@ -344,15 +260,13 @@ class DataCall {
   }
 
   HttpAnswer Delete(const kv::v1::DeleteRequest& remove) {
-    const auto pending = NewServiceCall<kv::v1::DeleteResponse>(port_->deletes, remove);
-    const auto response = Ask(pending, pending->Admit(remove.ByteSizeLong()));
+    const auto response = Ask(NewServiceCall(remove));
     return response.ok() ? HttpDeleteAnswer(*response)
                          : HttpErrorAnswer(response.status(), /*writes=*/true);
   }
 
   HttpAnswer Touch(const kv::v1::TouchRequest& touch) {
-    const auto pending = NewServiceCall<kv::v1::TouchResponse>(port_->touches, touch);
-    const auto response = Ask(pending, pending->Admit(touch.ByteSizeLong()));
+    const auto response = Ask(NewServiceCall(touch));
     const auto detail = DetailOf(response.status());
     if (!touch.has_ttl_ms() && detail && detail->field() == "ttl_ms") {  // in this port's words
       return HttpErrorAnswer(
@@ -366,7 +280,7 @@ class DataCall {
   }
 
   HttpAnswer Transact(const kv::v1::TransactRequest& transact, const HttpBodyReader& body) {
-    const auto pending = NewServiceCall<kv::v1::BatchResponse>(port_->transactions, transact);
+    const auto pending = NewServiceCall(transact);
     // As for a put. The keyspaces, and so the grants, are known only from the body.
     absl::Status allowed =
         port_->service->Authenticate(connection_->CallerWith(*head_), "Transact");
@@ -382,7 +296,7 @@ class DataCall {
     }
     HttpAnswer answer = HttpScanAnswer();
     answer.body = HttpTransactLines(pending->request(), *response);
-    pending->Answered(answer.body.size());
+    pending->ticket()->Answered(answer.body.size());
     return answer;
   }
 
@@ -406,24 +320,15 @@ class DataCall {
 
   absl::StatusOr<HttpPiece> NextPage() {
     auto& scan = std::get<kv::v1::ScanRequest>(request_.call);
-    const auto pending = NewServiceCall<kv::v1::ScanResponse>(port_->pages, scan);
-    absl::Status allowed = TakeScanThread();
-    if (allowed.ok()) {
-      allowed = pending->Admit(scan.ByteSizeLong());
-    }
-    ASSIGN_OR_RETURN(const auto page, Ask(pending, std::move(allowed)));
+    const auto pending = NewServiceCall(scan);
+    ASSIGN_OR_RETURN(const auto page, Ask(pending, TakeScanThread()));
     HttpPiece piece{.bytes = HttpScanLines(page, scan.keys_only())};
-    pending->Answered(piece.bytes.size());
-    const size_t own = scan.ByteSizeLong() + piece.bytes.size();
-    if (absl::Status room = CheckPageFits(port_->admission, own); !room.ok()) {
+    if (absl::Status room = pending->ticket()->ChargePage(piece.bytes.size()); !room.ok()) {
       held_.reset();
       return room;
     }
-    const auto entries = static_cast<uint64_t>(page.entries_size());
-    if (!page.next_page_token().empty() && (scan.limit() == 0 || entries < scan.limit())) {
+    if (AdvanceScan(page, &scan)) {
       piece.then = HttpPiece::Then::kMore;
-      scan.set_page_token(page.next_page_token());
-      scan.set_limit(scan.limit() == 0 ? 0 : scan.limit() - entries);
     }
     return piece;
   }
@@ -480,20 +385,12 @@ class HttpDataServerImpl final : public HttpDataServer {
 
   [[nodiscard]] int port() const override { return connections_->port(); }
 
-  void Start(KeyValueService* service, WatchService* watches, Admission* admission,
-             RequestMetrics* metrics) override {
+  void Start(KeyValueService* service, WatchService* watches, RequestEntry* entry) override {
     port_.service = service;
-    port_.admission = admission;
-    port_.gets = metrics->MethodOf("Get");
-    port_.puts = metrics->MethodOf("Put");
-    port_.deletes = metrics->MethodOf("Delete");
-    port_.touches = metrics->MethodOf("Touch");
-    port_.transactions = metrics->MethodOf("Transact");
-    port_.pages = metrics->MethodOf("Scan");
-    port_.watches = std::make_unique<HttpWatches>(watches, metrics->MethodOf("Watch"), port_.clock,
-                                                  threads_ / kThreadsForOneWatch);
+    port_.entry = entry;
+    port_.watches = std::make_unique<HttpWatches>(watches, entry, threads_ / kThreadsForOneWatch);
     connections_->Start([this](HttpConnection* connection) { return Serve(connection); },
-                        [admission] { return admission->IsCrowded(); });
+                        [entry] { return entry->admission().IsCrowded(); });
   }
 
   void EndWatches() override {

@@ -102,10 +102,10 @@ class EarlyPut {
 class HttpDataServerTest : public testing::Test {
  protected:
   void Listen(const AdmissionLimits& limits, const HttpConnectionLimits& connections) {
-    admission_.emplace(limits);
+    admission_ = &entry_.emplace(RequestEntryOptions{.limits = limits}, &clock_).admission();
     server_ = *HttpDataServer::Listen("127.0.0.1:0", connections, &clock_);
   }
-  void Serve() { server_->Start(&service_, nullptr, &*admission_, &metrics_); }
+  void Serve() { server_->Start(&service_, nullptr, &*entry_); }
   void Start(const AdmissionLimits& limits = {}) {
     Listen(limits, {.threads = 4});
     Serve();
@@ -128,8 +128,8 @@ class HttpDataServerTest : public testing::Test {
 
   SkippingClock clock_;
   FakeKeyValue service_;
-  std::optional<Admission> admission_;
-  RequestMetrics metrics_{RequestMetricsOptions()};
+  std::optional<RequestEntry> entry_;
+  Admission* admission_ = nullptr;
   std::unique_ptr<HttpDataServer> server_;
   HeldReplies<PutResponse> puts_;
   HeldReplies<ScanResponse> pages_;
@@ -139,7 +139,7 @@ TEST_F(HttpDataServerTest, ABodyCountsAgainstWhatOthersHoldOfTheAdmission) {
   AdmissionLimits limits;
   limits.writes.bytes_max = 60'000;
   Listen(limits, {.threads = 4});
-  AdmissionTicket by_grpc(&*admission_, RequestKind::kWrite);
+  AdmissionTicket by_grpc(admission_, RequestKind::kWrite);
   ASSERT_TRUE(by_grpc.Enter(25'000).ok());
   const EarlyPut refused(server_->port(), 40'000);
   Serve();
@@ -163,7 +163,7 @@ TEST_F(HttpDataServerTest, APageWhoseLinesPassTheBoundIsSentOnlyToAScanThatIsAlo
   Listen(limits, {.threads = 8});
   Serve();
   {
-    AdmissionTicket by_grpc(&*admission_, RequestKind::kScan);
+    AdmissionTicket by_grpc(admission_, RequestKind::kScan);
     ASSERT_TRUE(by_grpc.Enter(2'000).ok());
     EXPECT_EQ(NewClient()->Get(kScanPath)->status, 429);
     EXPECT_EQ(admission_->UsageOf(RequestKind::kScan).bytes, 2'000U);

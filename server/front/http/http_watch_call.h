@@ -13,9 +13,8 @@ namespace quorate {
 
 // The state that a port's watches share. It outlives them.
 struct HttpWatches {
-  HttpWatches(WatchService* service, RequestMethodMetrics* metrics, const Clock* clock,
-              size_t threads)
-      : open(service, metrics, clock), threads_max(threads) {}
+  HttpWatches(WatchService* service, RequestEntry* entry, size_t threads)
+      : open(service, entry), threads_max(threads) {}
 
   OpenWatches open;
   const size_t threads_max;

@@ -25,7 +25,7 @@ class HttpWatchCallTest : public testing::Test {
   };
 
   HttpWatchCallTest() : server_(*HttpDataServer::Listen("127.0.0.1:0", {.threads = 4}, &clock_)) {
-    server_->Start(&service_, &watches_, &admission_, &metrics_);
+    server_->Start(&service_, &watches_, &entry_);
   }
 
   // The client leaves when `leaves_at` has come.
@@ -53,8 +53,7 @@ class HttpWatchCallTest : public testing::Test {
   KernelClock clock_;
   FakeKeyValue service_;
   FakeWatches watches_;
-  Admission admission_{AdmissionLimits()};
-  RequestMetrics metrics_{RequestMetricsOptions()};
+  RequestEntry entry_{{}, &clock_};
   std::unique_ptr<HttpDataServer> server_;
 };
 

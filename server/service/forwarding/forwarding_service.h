@@ -10,7 +10,7 @@ namespace quorate {
 
 // Lets any node serve any data request. It first tries the local service, which validates and
 // admits it, and forwards it if it belongs elsewhere. A client that does its own routing gets the
-// redirect instead (docs/decisions/0015-requests-are-passed-on.md).
+// redirect instead (docs/decisions/0015-requests-are-forwarded.md).
 //
 // The node owns it. See services.h for threads and replies.
 class ForwardingService final : public KeyValueService {

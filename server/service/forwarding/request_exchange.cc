@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <functional>
 #include <memory>
 #include <string>
 #include <utility>
@@ -9,6 +10,7 @@
 #include "fmt/format.h"
 #include "proto/error_detail.h"
 #include "proto/result_status.h"
+#include "server/entry/incoming_request.h"
 #include "server/replication/applying/command_keys.h"
 #include "server/service/validate.h"
 
@@ -79,16 +81,16 @@ void RequestExchange::Ask(NodeId node_id, ForwardedRequest request, MonotonicTim
     done(std::move(status));
     return;
   }
-  const uint64_t life = parts_.addresses->BootNonceOf(node_id);
+  const uint64_t receiver_nonce = parts_.addresses->BootNonceOf(node_id);
   const uint64_t number =
       rpc_.OpenUnbounded({.call = {.node_id = node_id,
-                                   .life = life,
+                                   .receiver_nonce = receiver_nonce,
                                    .deadline = deadline,
                                    .remind_at = parts_.clock->Now() + kRemindInterval,
                                    .writes = Writes(request)},
                           .done = std::move(done)});
   ScheduleCheck(number, deadline);
-  request.set_receiver_nonce(life);
+  request.set_receiver_nonce(receiver_nonce);
   request.set_timeout_ms(TimeoutMsOf(left));
   forwarded_.Add();
   rpc_.Send(node_id, number, std::move(request));
@@ -134,7 +136,7 @@ void RequestExchange::CheckCall(uint64_t number) {
   ScheduleCheck(number, call.deadline);
   if (now >= call.remind_at && CheckQueueTo(call.node_id).ok()) {
     ForwardedRequest reminder;
-    reminder.set_receiver_nonce(call.life);
+    reminder.set_receiver_nonce(call.receiver_nonce);
     rpc_.Send(call.node_id, number, std::move(reminder));
   }
 }
@@ -151,7 +153,7 @@ absl::Status RequestExchange::WhyUnanswered(const Forwarded& call) const {
   if (parts_.clock->Now() >= call.deadline) {
     return error(kv::v1::REASON_DEADLINE, "the deadline passed");
   }
-  if (parts_.addresses->BootNonceOf(call.node_id) != call.life) {
+  if (parts_.addresses->BootNonceOf(call.node_id) != call.receiver_nonce) {
     return error(kv::v1::REASON_LEADER_LOST, "that node restarted");
   }
   return Reaches(call.node_id) ? absl::OkStatus()
@@ -171,13 +173,13 @@ void RequestExchange::Completion::operator()(absl::StatusOr<ForwardedResponse> a
 }
 
 void RequestExchange::OnEnvelope(Envelope envelope) {
-  rpc_.Receive(std::move(envelope), [this](const ForwardedRequest& request, const auto& call) {
-    OnRequest(call.received, request);
+  rpc_.Receive(std::move(envelope), [this](ForwardedRequest request, const auto& call) {
+    OnRequest(call.received, std::move(request));
   });
 }
 
 // A duplicate request gets no answer, because a refusal could not promise "not done".
-void RequestExchange::OnRequest(const Envelope& envelope, const ForwardedRequest& request) {
+void RequestExchange::OnRequest(const Envelope& envelope, ForwardedRequest request) {
   const NodeId sender(envelope.from_node());
   const Arrival arrival = Arrive(envelope, request);
   const auto lost = [&](kv::v1::Outcome outcome, std::string_view what) {
@@ -188,7 +190,7 @@ void RequestExchange::OnRequest(const Envelope& envelope, const ForwardedRequest
   };
   if (request.request_case() != ForwardedRequest::REQUEST_NOT_SET) {
     if (arrival == Arrival::kNew) {
-      Serve(sender, request);
+      Serve(sender, std::move(request));
     }
   } else if (arrival == Arrival::kNew) {
     lost(kv::v1::OUTCOME_NOT_DONE, "was");
@@ -215,34 +217,41 @@ RequestExchange::Arrival RequestExchange::Arrive(const Envelope& envelope,
   return Arrival::kNew;
 }
 
-void RequestExchange::Serve(NodeId sender, const ForwardedRequest& request) {
-  const bool writes = Writes(request);
-  auto ticket = std::make_unique<AdmissionTicket>(
-      parts_.admission, writes ? RequestKind::kWrite : RequestKind::kRead);
-  const bool counts = !BypassesLimits(request.step().command());
-  absl::Status status = CheckQueueTo(sender);
-  status = status.ok() && counts
-               ? ticket->Enter(request.ByteSizeLong(), KeyspaceOfForwarded(request))
-               : status;
-  CallContext call;
-  call.deadline = parts_.clock->Now() + std::chrono::milliseconds(request.timeout_ms());
-  call.ticket = ticket.get();
-  auto reply = [this, sender, writes, counts, number = request.rpc_id(),
-                ticket = std::move(ticket)](absl::StatusOr<ForwardedResponse> answer) {
-    if (answer.ok() && counts) {
-      ticket->Answered(answer->ByteSizeLong());
-      // Many small reads may arrive together and return more data than the queue holds.
-      if (absl::Status full = writes ? absl::OkStatus() : CheckQueueTo(sender); !full.ok()) {
-        answer = std::move(full);
+// A request from another node. That node has already counted it in the request metrics.
+class RequestExchange::Incoming final
+    : public IncomingRequest<ForwardedRequest, ForwardedResponse> {
+ public:
+  Incoming(RequestExchange* exchange, NodeId sender, const EntryMethod& method,
+           ForwardedRequest request)
+      : IncomingRequest(exchange->parts_.entry, method, std::move(request)),
+        exchange_(exchange),
+        sender_(sender) {}
+
+ private:
+  std::string_view Keyspace() override { return KeyspaceOfForwarded(request()); }
+  void OnDropped() override {}  // the sender notices that this node has stopped
+  void Respond(absl::StatusOr<ForwardedResponse> response) override {
+    // Many small reads may arrive together and return more data than the queue holds.
+    if (response.ok() && !Writes(request())) {
+      if (absl::Status full = exchange_->CheckQueueTo(sender_); !full.ok()) {
+        response = std::move(full);
       }
     }
-    Answer(sender, number, std::move(answer));
-  };
-  if (status.ok()) {
-    Dispatch(std::move(call), request, std::move(reply));
-  } else {
-    reply(status);
+    exchange_->Answer(sender_, request().rpc_id(), std::move(response));
   }
+
+  RequestExchange* const exchange_;
+  const NodeId sender_;
+};
+
+void RequestExchange::Serve(NodeId sender, ForwardedRequest request) {
+  const EntryMethod method{.kind = Writes(request) ? RequestKind::kWrite : RequestKind::kRead,
+                           .bypasses_limits = BypassesLimits(request.step().command())};
+  const MonotonicTime deadline =
+      parts_.clock->Now() + std::chrono::milliseconds(request.timeout_ms());
+  std::make_shared<Incoming>(this, sender, method, std::move(request))
+      ->Enter({.deadline = deadline, .refusal = CheckQueueTo(sender)},
+              std::bind_front(&RequestExchange::Dispatch, this));
 }
 
 void RequestExchange::Dispatch(CallContext call, const ForwardedRequest& request,

@@ -14,7 +14,7 @@
 #include "server/cluster/peers/address_book.h"
 #include "server/cluster/peers/liveness.h"
 #include "server/cluster/state/cluster_view.h"
-#include "server/entry/admission.h"
+#include "server/entry/request_entry.h"
 #include "server/exchange/peer_rpc.h"
 #include "server/exchange/replay_window.h"
 #include "server/runtime/metrics.h"
@@ -50,7 +50,7 @@ class RequestExchange final : public ForwardingClient, public EnvelopeReceiver {
     // Serves requests locally. It never forwards them and never blocks the calling thread.
     KeyValueService* here;
     // Requests from other nodes count against its limits.
-    Admission* admission;
+    RequestEntry* entry;
     MetricsRegistry* metrics;
     // Identifies this run of the node.
     uint64_t nonce;
@@ -70,9 +70,10 @@ class RequestExchange final : public ForwardingClient, public EnvelopeReceiver {
   void OnEnvelope(internal::v1::Envelope envelope) override;
 
  private:
+  class Incoming;
   struct Forwarded {
     NodeId node_id;
-    uint64_t life = 0;
+    uint64_t receiver_nonce = 0;
     MonotonicTime deadline;
     MonotonicTime remind_at;
     bool writes = false;
@@ -95,12 +96,11 @@ class RequestExchange final : public ForwardingClient, public EnvelopeReceiver {
   void CheckCall(uint64_t number);
   // Returns OK while an answer may still arrive.
   [[nodiscard]] absl::Status WhyUnanswered(const Forwarded& call) const;
-  void OnRequest(const internal::v1::Envelope& envelope,
-                 const internal::v1::ForwardedRequest& request);
+  void OnRequest(const internal::v1::Envelope& envelope, internal::v1::ForwardedRequest request);
   // Classifies an incoming number. A new one counts as being served until Answer is called.
   [[nodiscard]] Arrival Arrive(const internal::v1::Envelope& envelope,
                                const internal::v1::ForwardedRequest& request);
-  void Serve(NodeId sender, const internal::v1::ForwardedRequest& request);
+  void Serve(NodeId sender, internal::v1::ForwardedRequest request);
   void Dispatch(CallContext call, const internal::v1::ForwardedRequest& request,
                 Callback<internal::v1::ForwardedResponse> done);
   void Answer(NodeId sender, uint64_t number,

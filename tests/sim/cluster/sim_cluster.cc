@@ -83,9 +83,9 @@ absl::Status SimCluster::Start(uint32_t node) {
     return std::make_unique<SimLogWriter>(scheduler_, loop, &byte_cost_, std::move(real));
   };
   ++lives_;
-  machine.admission = std::make_shared<Admission>(AdmissionLimits());
+  machine.entry = std::make_shared<RequestEntry>(RequestEntryOptions(), &machine.runtime->clock());
   options.reclaimer = reclaims_ ? machine.runtime->runtime().background : nullptr;
-  options.admission = machine.admission.get();
+  options.entry = machine.entry.get();
   machine.node = std::make_unique<Node>(machine.runtime->runtime(), std::move(options));
   const absl::Status started = machine.node->Start();
   // Power may be lost, or the disk report an error, while it starts: then it is down, which is no
@@ -100,7 +100,8 @@ absl::Status SimCluster::Start(uint32_t node) {
     }
     return absl::OkStatus();
   }
-  machine.watches = std::make_shared<ServedWatches>(machine.node->watch_service());
+  machine.watches =
+      std::make_shared<ServedWatches>(machine.node->watch_service(), machine.entry.get());
   return absl::OkStatus();
 }
 
@@ -249,12 +250,8 @@ SimServer SimCluster::Resolve(const std::string& address) {
     if (front_ && service != nullptr) {
       service = front_(service);
     }
-    return {service,
-            process.admin_service(),
-            &machine(node).clock(),
-            At(node).admission,
-            At(node).watches.get(),
-            caller_};
+    return {service,        process.admin_service(), &machine(node).clock(),
+            At(node).entry, At(node).watches.get(),  caller_};
   }
   return {};
 }

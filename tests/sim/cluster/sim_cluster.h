@@ -212,7 +212,7 @@ class SimCluster {
  private:
   struct Machine {
     std::unique_ptr<SimRuntime> runtime;
-    std::shared_ptr<Admission> admission{};  // the process's; outlives its node
+    std::shared_ptr<RequestEntry> entry{};  // the process's; outlives its node
     std::unique_ptr<Node> node;
     std::shared_ptr<ServedWatches> watches{};  // ends before its node
     bool started_before = false;

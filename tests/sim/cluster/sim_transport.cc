@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include "proto/error_detail.h"
+#include "server/entry/incoming_request.h"
 #include "server/front/grpc/grpc_server.h"
 #include "tests/sim/cluster/sim_watch_line.h"
 
@@ -32,15 +33,6 @@ auto* ServiceFor(const SimServer& server) {
 
 }  // namespace
 
-// The admission may belong to a process that is no more.
-struct SimTransport::Ticket {
-  Ticket(std::shared_ptr<Admission> of, RequestKind kind)
-      : admission(std::move(of)), place(admission.get(), kind) {}
-
-  const std::shared_ptr<Admission> admission;
-  AdmissionTicket place;
-};
-
 // One call's end: the first of answer, refusal and deadline counts.
 template <class Response>
 struct SimTransport::PendingCall {
@@ -51,6 +43,42 @@ struct SimTransport::PendingCall {
       taken(std::move(result));
     }
   }
+};
+
+// The node's end of a call. It shares the entry, whose process may end before the answer arrives.
+template <class Request, class Response>
+class SimTransport::Incoming final : public IncomingRequest<Request> {
+ public:
+  Incoming(SimTransport* transport, std::shared_ptr<RequestEntry> entry, std::string address,
+           std::shared_ptr<PendingCall<Response>> call, const Request& request)
+      : IncomingRequest<Request>(entry.get(), entry->MethodFor<Request>(), request),
+        transport_(transport),
+        entry_(std::move(entry)),
+        address_(std::move(address)),
+        call_(std::move(call)) {}
+  ~Incoming() { this->ticket().reset(); }
+
+ private:
+  void OnDropped() override {}  // the process has crashed
+  void Respond(absl::StatusOr<Response> result) override {
+    const size_t bytes = result.ok() ? result->ByteSizeLong() : 0;
+    transport_->refused_as_full_ += ReasonOf(result.status()) == kv::v1::REASON_QUEUE_FULL ? 1 : 0;
+    if (bytes > MessageBytesMax()) {
+      result = TooLarge(bytes);
+    }
+    transport_->network_->Deliver(
+        address_, transport_->name_,
+        [this, held = this->shared_from_this(), answer = std::move(result)]() mutable {
+          held->ticket().reset();
+          call_->Finish(std::move(answer));
+        },
+        bytes);
+  }
+
+  SimTransport* const transport_;
+  const std::shared_ptr<RequestEntry> entry_;
+  const std::string address_;
+  const std::shared_ptr<PendingCall<Response>> call_;
 };
 
 template <class Request, class Response>
@@ -75,49 +103,17 @@ void SimTransport::Carry(const std::string& address, const Request& request, Mon
                       [call, bytes] { call->Finish(TooLarge(bytes)); });
     return;
   }
-  auto arrive = [this, address, request, bytes, left, call] {
+  auto arrive = [this, address, request, left, call] {
     const SimServer server = resolve_(address);
     if (ServiceFor<Request>(server) == nullptr) {
       return;
     }
-    auto ticket = std::make_shared<Ticket>(server.admission, RequestKindOf<Request>());
-    server.admission->Tick(server.clock->Now(), /*memory_bytes=*/0);
-    if (absl::Status refused = ticket->place.Enter(bytes, KeyspaceInHeader(request));
-        !refused.ok()) {
-      return Answer<Response>(address, call, nullptr, std::move(refused));
-    }
-    CallContext context;
-    context.deadline = server.clock->Now() + left;
-    context.ticket = &ticket->place;
-    context.caller = server.caller;
-    ServiceFor<Request>(server)->Call(
-        context, request,
-        [this, address, call, held = std::move(ticket)](absl::StatusOr<Response> result) mutable {
-          Answer(address, call, std::move(held), std::move(result));
-        });
+    server.entry->Tick();
+    std::make_shared<Incoming<Request, Response>>(this, server.entry, address, call, request)
+        ->Enter({.caller = server.caller, .deadline = server.clock->Now() + left},
+                ServiceFor<Request>(server));
   };
   network_->Deliver(name_, address, std::move(arrive), bytes);
-}
-
-template <class Response>
-void SimTransport::Answer(const std::string& address,
-                          const std::shared_ptr<PendingCall<Response>>& call,
-                          std::shared_ptr<Ticket> ticket, absl::StatusOr<Response> result) {
-  const size_t bytes = result.ok() ? result->ByteSizeLong() : 0;
-  if (ticket != nullptr) {
-    ticket->place.Answered(bytes);
-  }
-  refused_as_full_ += ReasonOf(result.status()) == kv::v1::REASON_QUEUE_FULL ? 1 : 0;
-  if (bytes > MessageBytesMax()) {
-    result = TooLarge(bytes);
-  }
-  network_->Deliver(
-      address, name_,
-      [call, held = std::move(ticket), answer = std::move(result)]() mutable {
-        held.reset();
-        call->Finish(std::move(answer));
-      },
-      bytes);
 }
 
 template <class Request, class Response>

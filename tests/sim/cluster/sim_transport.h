@@ -11,7 +11,7 @@
 
 #include "client/src/transport/transport.h"
 #include "server/entry/admin_interface.h"
-#include "server/entry/admission.h"
+#include "server/entry/request_entry.h"
 #include "server/entry/services.h"
 #include "tests/sim/sim_clock.h"
 #include "tests/sim/sim_network.h"
@@ -26,8 +26,7 @@ struct SimServer {
   KeyValueService* key_value = nullptr;
   AdminService* admin = nullptr;
   const Clock* clock = nullptr;
-  // The bounds of its front door.
-  std::shared_ptr<Admission> admission{};
+  std::shared_ptr<RequestEntry> entry{};
   // Where watches are opened (sim_watch_line.h).
   ServedWatches* watches = nullptr;
   // Whom it takes its clients for, but those of watches.
@@ -64,12 +63,9 @@ class SimTransport final : public client::Transport {
  private:
   template <class Response>
   struct PendingCall;
-  // What a call holds of a node's bounds.
-  struct Ticket;
-  // `ticket`: null where it was refused.
-  template <class Response>
-  void Answer(const std::string& address, const std::shared_ptr<PendingCall<Response>>& call,
-              std::shared_ptr<Ticket> ticket, absl::StatusOr<Response> result);
+  template <class Request, class Response>
+  class Incoming;
+
   void Dispatch(const std::string& address, MonotonicTime deadline,
                 const client::ClientRpc& rpc) override;
   template <class Request, class Response>

@@ -96,15 +96,14 @@ class WatchConnection : public std::enable_shared_from_this<WatchConnection> {
 
   void Open() {
     const SimServer server = way_.resolve(way_.address);
-    if (server.watches == nullptr || server.watches->service_ == nullptr) {
+    if (server.watches == nullptr) {
       return;
     }
     served_by_ = server.watches;
     number_ = ++served_by_->opened_;
     served_by_->open_[number_] = shared_from_this();
-    CallContext context;
-    context.deadline = server.clock->Now();
-    stream_ = served_by_->service_->Watch(context, request_);
+    stream_ = std::make_unique<OpenWatch>(&served_by_->watches_);
+    stream_->Begin(&request_, /*caller=*/nullptr);
   }
 
   void Answer(absl::StatusOr<kv::v1::WatchResponse> answer) {
@@ -155,7 +154,7 @@ class WatchConnection : public std::enable_shared_from_this<WatchConnection> {
   // The node's.
   ServedWatches* served_by_ = nullptr;
   uint64_t number_ = 0;
-  std::unique_ptr<WatchStream> stream_;
+  std::unique_ptr<OpenWatch> stream_;
   bool ended_ = false;
 };
 

@@ -10,6 +10,7 @@
 #include <memory>
 #include <string>
 
+#include "server/entry/open_watch.h"
 #include "tests/sim/cluster/sim_transport.h"
 
 namespace quorate::sim {
@@ -19,7 +20,7 @@ class WatchConnection;
 // The watches that one process serves. Owned by its machine; one thread.
 class ServedWatches {
  public:
-  explicit ServedWatches(WatchService* service) : service_(service) {}
+  ServedWatches(WatchService* service, RequestEntry* entry) : watches_(service, entry) {}
 
   // The process has ended, and its node is about to be destroyed. `told`: its machine lives, and
   // resets the connections; else they go silent.
@@ -29,7 +30,7 @@ class ServedWatches {
  private:
   friend class WatchConnection;
 
-  WatchService* const service_;
+  OpenWatches watches_;
   std::map<uint64_t, std::shared_ptr<WatchConnection>> open_;
   uint64_t opened_ = 0;
 };
