@@ -7,6 +7,7 @@
 #include "common/status_macros.h"
 #include "fmt/format.h"
 #include "proto/error_detail.h"
+#include "proto/keyspace_settings.h"
 #include "quorate/explain.h"
 #include "tools/kvctl/admin/meta_call.h"
 #include "tools/kvctl/admin/node_statuses.h"
@@ -145,7 +146,7 @@ absl::Status AwaitAnyCopy(Context& context, client::Client* client, const std::s
     kv::v1::AlterKeyspaceRequest request;
     request.set_name(name);
     request.set_policy_epoch(found->policy_epoch());
-    *request.mutable_policy() = found->has_change() ? found->change().to() : found->policy();
+    *request.mutable_policy() = TargetPolicy(*found);
     const auto newest = CallMetaLeader(client, request, context.admin_options(/*dry_run=*/true));
     if (newest.ok()) {
       keyspace = newest.response.keyspace();

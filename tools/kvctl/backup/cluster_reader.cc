@@ -7,6 +7,7 @@
 #include "common/status_macros.h"
 #include "fmt/format.h"
 #include "proto/error_detail.h"
+#include "proto/keyspace_settings.h"
 #include "tools/kvctl/backup/file_names.h"
 #include "tools/kvctl/cli/context.h"
 
@@ -20,9 +21,7 @@ bool IsBeingCopied(const SavedKeyspace& keyspace) {
 }
 
 const kv::v1::KeyspacePolicy& PolicyToSave(const kv::v1::Keyspace& keyspace) {
-  return keyspace.copy().target_id() != 0 ? keyspace.copy().from()
-         : keyspace.has_change()          ? keyspace.change().to()
-                                          : keyspace.policy();
+  return keyspace.copy().target_id() != 0 ? keyspace.copy().from() : TargetPolicy(keyspace);
 }
 
 std::vector<SavedKeyspace*> KeyspacesToPause(Manifest* state) {

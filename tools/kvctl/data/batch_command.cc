@@ -108,58 +108,67 @@ void PrintReceipts(const Context& context, const client::BatchResult& result, Js
   }
 }
 
-absl::Status Print(Context& context, const client::BatchOperations& operations,
-                   const client::BatchResult& result, bool receipt,
-                   const std::vector<std::string>& keyspaces = {}) {
-  const bool base64 = context.base64();
-  std::vector<std::string> columns = {"op", "key", "outcome", "version", "value", "detail"};
-  if (!keyspaces.empty()) {
-    columns.insert(columns.begin() + 1, "keyspace");
-  }
-  Table table(std::move(columns));
+// Returns the error of the whole request, with the id that makes a repeat safe.
+absl::Status CheckWhole(Context& context, const client::BatchResult& result, absl::Status status) {
+  client::WriteResult whole;
+  static_cast<client::Result&>(whole) = result;
+  whole.status = std::move(status);
+  whole.request_id = result.request_id;
+  return context.Check(whole);
+}
+
+absl::Status PrintBatch(Context& context, const client::BatchOperations& operations,
+                        const client::BatchResult& result, bool receipt) {
+  Table table({"op", "key", "outcome", "version", "value", "detail"});
   Json results = Json::array();
   size_t failed = 0;
   for (size_t i = 0; i < result.operations.size(); ++i) {
     failed += Served(operations.all()[i], result.operations[i]) ? 0 : 1;
-    std::vector<std::string> row = ResultRow(context, operations.all()[i], result.operations[i]);
-    results.push_back(ResultJson(operations.all()[i], result.operations[i], base64));
-    if (!keyspaces.empty()) {
-      // A retried transaction lacks some versions. A check of an absent key has none to lack.
-      if (result.operations[i].ok() && result.operations[i].version == client::Version() &&
-          operations.all()[i].kind != OperationKind::kCheck) {
-        results.back()["version"] = nullptr;
-        row[kVersionColumn].clear();
-      }
-      results.back()["keyspace"] = keyspaces[i];
-      row.insert(row.begin() + 1, keyspaces[i]);
-      if (ReasonOf(result.operations[i].status) == kv::v1::REASON_BATCH_NOT_APPLIED) {
-        row.back() = "another operation failed";
-      }
+    table.Add(ResultRow(context, operations.all()[i], result.operations[i]));
+    results.push_back(ResultJson(operations.all()[i], result.operations[i], context.base64()));
+  }
+  if (receipt) {
+    PrintReceipts(context, result, &results);
+  }
+  context.Print(table, {{"outcome", OutcomeName(result.outcome)}, {"results", results}}, "results");
+  const std::string message =
+      fmt::format("{} of {} operations are not done; the first: {}", failed,
+                  result.operations.size(), std::string(result.status.message()));
+  return CheckWhole(context, result, absl::Status(result.status.code(), message));
+}
+
+absl::Status PrintTransaction(Context& context, const client::BatchOperations& operations,
+                              const client::BatchResult& result, bool receipt,
+                              const std::vector<std::string>& keyspaces) {
+  Table table({"op", "keyspace", "key", "outcome", "version", "value", "detail"});
+  Json results = Json::array();
+  for (size_t i = 0; i < result.operations.size(); ++i) {
+    const client::BatchOperation& operation = operations.all()[i];
+    const client::BatchOperationResult& each = result.operations[i];
+    std::vector<std::string> row = ResultRow(context, operation, each);
+    results.push_back(ResultJson(operation, each, context.base64()));
+    // A retried transaction lacks some versions. A check of an absent key has none to lack.
+    if (each.ok() && each.version == client::Version() && operation.kind != OperationKind::kCheck) {
+      results.back()["version"] = nullptr;
+      row[kVersionColumn].clear();
+    }
+    results.back()["keyspace"] = keyspaces[i];
+    row.insert(row.begin() + 1, keyspaces[i]);
+    if (ReasonOf(each.status) == kv::v1::REASON_BATCH_NOT_APPLIED) {
+      row.back() = "another operation failed";
     }
     table.Add(std::move(row));
   }
   if (receipt) {
     PrintReceipts(context, result, &results);
   }
-  // The rows of a transaction would only repeat an error that names no operation.
+  // The rows would only repeat an error that names no operation.
   if (const auto detail = DetailOf(result.status);
-      keyspaces.empty() || result.ok() || (detail && detail->has_operation())) {
+      result.ok() || (detail && detail->has_operation())) {
     context.Print(table, {{"outcome", OutcomeName(result.outcome)}, {"results", results}},
                   "results");
   }
-  if (result.ok()) {
-    return absl::OkStatus();
-  }
-  client::WriteResult whole;
-  static_cast<client::Result&>(whole) = result;
-  whole.request_id = result.request_id;
-  if (keyspaces.empty()) {
-    whole.status =
-        absl::Status(result.status.code(),
-                     fmt::format("{} of {} operations are not done; the first: {}", failed,
-                                 result.operations.size(), std::string(result.status.message())));
-  }
-  return context.Check(whole);
+  return CheckWhole(context, result, result.status);
 }
 
 client::BatchResult Transact(client::Client* client, const client::BatchOperations& operations,
@@ -201,7 +210,8 @@ absl::Status RunBatch(Context& context, const BatchFlags& flags) {
   if (result.operations.empty()) {
     return context.Check(result);
   }
-  return Print(context, operations, result, flags.receipt, keyspaces);
+  return flags.transacts ? PrintTransaction(context, operations, result, flags.receipt, keyspaces)
+                         : PrintBatch(context, operations, result, flags.receipt);
 }
 
 }  // namespace
