@@ -166,7 +166,7 @@ NodeOptions ToNodeOptions(const KvdOptions& options, const NodeSize& size, Reque
   node.replication.snapshots_max = options.snapshots_max;
   node.entry = entry;
   node.requires_tls = options.tls == TlsMode::kRequire;
-  node.closed = options.closed;
+  node.requires_auth = options.requires_auth;
   node.audit = audit;
   node.version = QUORATE_VERSION;
   for (const KvdSetting& setting : SettingsOf(options, size)) {

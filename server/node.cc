@@ -95,7 +95,7 @@ void Node::Compose() {
                                                      .authorized_writes = &parts.authorized_writes,
                                                      .metrics = runtime_.metrics.get(),
                                                      .audit = options_.audit,
-                                                     .closed = options_.closed,
+                                                     .requires_auth = options_.requires_auth,
                                                      .requires_tls = options_.requires_tls,
                                                      .timers = runtime_.workers[0]});
   ComposeReplicas();

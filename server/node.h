@@ -85,7 +85,7 @@ struct NodeOptions {
   // The node's ports reject plaintext. With authentication on, this must hold for every node.
   bool requires_tls = false;
   // Clients must authenticate to this node even while the cluster has authentication off.
-  bool closed = false;
+  bool requires_auth = false;
   // Must outlive the node. If null, no audit log is kept.
   AuditLog* audit = nullptr;
   // A dedicated loop for the SpaceReclaimer, to be stopped with the runtime's loops. If null, disk

@@ -136,7 +136,7 @@ absl::Status SettlePorts(KvdOptions* settled) {
           "cert`), or accept it with --insecure",
           flag, address));
     }
-    settled->closed = settled->closed || (is_exposed && flag != "--peer-listen");
+    settled->requires_auth = settled->requires_auth || (is_exposed && flag != "--peer-listen");
     for (size_t other = 0; other < i; ++other) {
       if (listens[other].second == address) {
         return Refuse(fmt::format("{} and {} are both {}; give each a port of its own",

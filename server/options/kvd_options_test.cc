@@ -175,11 +175,11 @@ TEST(NodeOptionsTest, FilesForTlsMeanThatItIsRequiredUnlessAnotherModeIsNamed) {
 
 TEST(NodeOptionsTest, RequiredTlsOpensPortsToOtherMachinesAndThenClientsNeedNames) {
   const std::string files = "tls-ca = 'a'\ntls-cert = 'c'\ntls-key = 'k'";
-  EXPECT_FALSE(Parse({"--peer-listen", "10.0.0.1:9"}, files).value().options.closed);
+  EXPECT_FALSE(Parse({"--peer-listen", "10.0.0.1:9"}, files).value().options.requires_auth);
   EXPECT_FALSE(Parse({"--peer-listen", "10.0.0.1:9", "--tls", "prefer"}, files).ok());
   for (const std::string flag : {"--listen", "--http", "--http-data"}) {
-    EXPECT_TRUE(Parse({flag, "10.0.0.1:9"}, files).value().options.closed);
-    EXPECT_FALSE(Parse({flag, "10.0.0.1:9", "--insecure"}, files).value().options.closed);
+    EXPECT_TRUE(Parse({flag, "10.0.0.1:9"}, files).value().options.requires_auth);
+    EXPECT_FALSE(Parse({flag, "10.0.0.1:9", "--insecure"}, files).value().options.requires_auth);
     EXPECT_FALSE(Parse({flag, "10.0.0.1:9", "--tls", "prefer"}, files).ok());
   }
 }

@@ -56,7 +56,7 @@ struct KvdOptions {
   std::string audit_dir;  // empty: in data_dir
   bool insecure = false;
   // Clients must authenticate, because a port is exposed beyond loopback without --insecure.
-  bool closed = false;
+  bool requires_auth = false;
   std::optional<TlsMode> tls;  // never unset after parsing
   TlsPaths tls_paths;
 

@@ -39,19 +39,21 @@ Guard::Guard(const Parts& parts)
 
 bool Guard::IsIdle() const {
   const auto view = parts_.view->Newest();
-  return !parts_.closed && !parts_.requires_tls && view != nullptr && !view->state().has_access();
+  return !parts_.requires_auth && !parts_.requires_tls && view != nullptr &&
+         !view->state().has_access();
 }
 
 absl::Status Guard::CheckAccess(const ClusterView* view, const internal::v1::Caller& caller,
                                 const Need& need) const {
   const kv::v1::Access& access = AccessIn(view);
-  return access.names_required() || parts_.closed || need.always ? Authorize(access, caller, need)
-                                                                 : absl::OkStatus();
+  return access.names_required() || parts_.requires_auth || need.always
+             ? Authorize(access, caller, need)
+             : absl::OkStatus();
 }
 
 bool Guard::IsEnforced(const CallState& state) const {
   return AccessIn(state.view_.get()).names_required() || state.call_.need.always ||
-         (parts_.closed && state.from_ == CallOrigin::kClient);
+         (parts_.requires_auth && state.from_ == CallOrigin::kClient);
 }
 
 absl::Status Guard::CheckCaller(CallState* state, const google::protobuf::Message* request) {
@@ -88,7 +90,7 @@ absl::Status Guard::Enter(CallState* state, const google::protobuf::Message* req
   if (status.ok() && call.is_final() && !call.changes_access() &&
       (parts_.requires_tls || IsEnforced(*state))) {
     state->registration_.emplace(parts_.authorized_writes, &state->caller(), &call.need,
-                                 parts_.closed && state->from_ == CallOrigin::kClient);
+                                 parts_.requires_auth && state->from_ == CallOrigin::kClient);
     status = CheckAgainstLatest(state);
   }
   if (!status.ok() || state->from_ == CallOrigin::kNode || request == nullptr) {

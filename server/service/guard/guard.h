@@ -38,7 +38,7 @@ class Guard {
     MetricsRegistry* metrics;
     AuditLog* audit = nullptr;  // null turns auditing off
     // If true, this node's clients must authenticate whatever the cluster state says.
-    bool closed = false;
+    bool requires_auth = false;
     // If true, authentication may be enabled at any moment, with calls in flight.
     bool requires_tls = false;
     Executor* timers = nullptr;  // see AuditTrail

@@ -155,7 +155,7 @@ TEST_F(GuardTest, WhileNamesAreWaivedRefusalsAreOnlyToldButUsersAreGuarded) {
 }
 
 TEST_F(GuardTest, AClosedNodeAsksItsClientsForNamesFromItsFirstMoment) {
-  parts_.closed = true;
+  parts_.requires_auth = true;
   guard_.emplace(parts_);
   state_.clear_access();
   Publish();
