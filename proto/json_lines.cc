@@ -6,6 +6,7 @@
 #include <set>
 #include <utility>
 
+#include "common/api_limits.h"
 #include "common/encoding.h"
 #include "common/status_macros.h"
 #include "common/text_parsing.h"
@@ -19,9 +20,7 @@ using Json = nlohmann::ordered_json;
 using OperationKind = kv::v1::BatchOperation::KindCase;
 using Ttl = std::optional<std::chrono::milliseconds>;
 
-constexpr uint64_t kTtlTextMsMax = 3'155'760'000'000;  // 100 years
 constexpr size_t kLineKeyspaceBytesMax = 4096;
-constexpr size_t kVersionBytes = 16;
 // No valid line has nearly as many.
 constexpr size_t kLineValuesMax = 64;
 
@@ -238,7 +237,7 @@ absl::StatusOr<std::chrono::milliseconds> TtlOfText(std::string_view text) {
   if (rounded < 1) {
     return Invalid("is less than a millisecond: say 1ms or more");
   }
-  if (rounded > static_cast<double>(kTtlTextMsMax)) {
+  if (rounded > static_cast<double>(kTtlMsMax)) {
     return Invalid("is more than 100 years: say never for no expiry");
   }
   return std::chrono::milliseconds(static_cast<int64_t>(std::ceil(rounded)));
@@ -274,9 +273,9 @@ absl::StatusOr<Ttl> TakeTtl(const Json& json) {
     return Invalid(R"(both "ttl" and "ttl_ms" are given)");
   }
   if (number != json.end()) {
-    if (!number->is_number_unsigned() || number->get<uint64_t>() > kTtlTextMsMax) {
+    if (!number->is_number_unsigned() || number->get<uint64_t>() > kTtlMsMax) {
       return Invalid(fmt::format(
-          R"("ttl_ms" is not an integer from 0 (never) to {}, which is 100 years)", kTtlTextMsMax));
+          R"("ttl_ms" is not an integer from 0 (never) to {}, which is 100 years)", kTtlMsMax));
     }
     return Ttl(std::chrono::milliseconds(number->get<int64_t>()));
   }

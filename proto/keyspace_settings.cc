@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "absl/strings/ascii.h"
+#include "common/api_limits.h"
 #include "common/check.h"
 
 namespace quorate {
@@ -13,7 +14,6 @@ using kv::v1::KeyspacePolicy;
 using Alter = KeyspaceSetting::Alter;
 using Syntax = KeyspaceSetting::Syntax;
 
-constexpr uint64_t kCenturyMs = 3'155'760'000'000;
 constexpr std::string_view kRaftIsAtomic = "raft always uses a majority and is atomic";
 constexpr std::string_view kQuorumReads =
     "with quorum, read_quorum and atomic decide what a read may return";
@@ -115,7 +115,7 @@ constexpr KeyspaceSetting kSettings[] = {
      .flag = "--ttl",
      .help = "later writes without their own ttl expire after this time",
      .syntax = Syntax::kTtl,
-     .max = kCenturyMs,
+     .max = kTtlMsMax,
      .max_text = "100 years",
      .alter = Alter::kNewValue,
      .feature_level = 12},
@@ -124,7 +124,7 @@ constexpr KeyspaceSetting kSettings[] = {
      .help = "how far back a watch can resume; each write is stored twice for that time",
      .syntax = Syntax::kRetention,
      .min = 1000,
-     .max = kCenturyMs,
+     .max = kTtlMsMax,
      .max_text = "100 years",
      .alter = Alter::kHigherValue,
      .only = kv::v1::REPLICATION_RAFT,

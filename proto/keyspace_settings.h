@@ -10,6 +10,7 @@
 #include <string_view>
 #include <vector>
 
+#include "common/routing_key.h"
 #include "kv/v1/placement.pb.h"
 #include "proto/keyspace_kind.h"  // IWYU pragma: export
 
@@ -78,6 +79,10 @@ struct KeyspaceSetting {
 // Returns the policy that the keyspace is changing to, or else the one that it has.
 [[nodiscard]] inline const kv::v1::KeyspacePolicy& TargetPolicy(const kv::v1::Keyspace& keyspace) {
   return keyspace.has_change() ? keyspace.change().to() : keyspace.policy();
+}
+
+[[nodiscard]] inline RoutingRule RoutingRuleOf(const kv::v1::KeyspacePolicy& policy) {
+  return policy.routing() == kv::v1::ROUTING_WHOLE ? RoutingRule::kWhole : RoutingRule::kTag;
 }
 
 // Removes optional settings that are 0, so that nodes which lack them accept the policy.

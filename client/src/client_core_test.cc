@@ -129,7 +129,7 @@ TEST_F(ClientCoreTest, EachWriteHasItsOwnIdWithTheClustersTime) {
   EXPECT_EQ(first.sequence() + 1, second.sequence());
   EXPECT_GE(first.cluster_time_us(), 1'000'000u);
   EXPECT_GE(second.cluster_time_us(), first.cluster_time_us());
-  EXPECT_EQ(second.cluster_time_us() % RequestIds::kTimeStepUs, 0u);
+  EXPECT_EQ(second.cluster_time_us() % kRequestIdTimeStepUs, 0u);
 }
 
 TEST_F(ClientCoreTest, RepeatsAnUnansweredPutUnderItsId) {

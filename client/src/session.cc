@@ -6,6 +6,7 @@
 #include "absl/status/status.h"
 #include "absl/strings/escaping.h"
 #include "client/src/session_tokens.h"
+#include "common/api_limits.h"
 #include "proto/session_token.h"
 
 namespace quorate::client {
@@ -13,7 +14,6 @@ namespace {
 
 // Identifies this version of the exported format.
 constexpr std::string_view kHead = "s1.";
-constexpr size_t kVersionBytes = 16;
 
 bool IsSound(const kv::v1::SessionToken& token) {
   for (const kv::v1::SessionTokenEntry& entry : token.entries()) {

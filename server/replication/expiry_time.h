@@ -6,12 +6,10 @@
 #include <algorithm>
 #include <cstdint>
 
+#include "common/api_limits.h"
 #include "server/storage/version.h"
 
 namespace quorate {
-
-// A hundred years: in nanoseconds it still fits into 63 bits.
-inline constexpr uint64_t kTtlMsMax = 3'155'760'000'000;
 
 [[nodiscard]] constexpr uint64_t ExpiryAfter(uint64_t ttl_ms, uint64_t now_us) {
   return ttl_ms == 0 ? 0 : now_us + ttl_ms * 1000;

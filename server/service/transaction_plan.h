@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "common/api_limits.h"
 #include "common/callback.h"
 #include "internal/v1/command.pb.h"
 #include "kv/v1/key_value.pb.h"
@@ -13,8 +14,6 @@
 #include "server/replication/replica_answers.h"
 
 namespace quorate {
-
-inline constexpr int kTransactionOperationsMax = 256;
 
 // A valid transaction.
 struct TransactionPlan {

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <string>
 
+#include "common/api_limits.h"
 #include "common/status_macros.h"
 #include "fmt/format.h"
 #include "proto/error_detail.h"
@@ -11,8 +12,6 @@
 namespace quorate {
 namespace {
 
-constexpr size_t kClientIdBytes = 16;
-constexpr size_t kVersionBytes = 16;
 constexpr uint32_t kPageBytesMax = 4u << 20;
 
 absl::Status CheckHeader(const kv::v1::RequestHeader& header) {

@@ -4,6 +4,8 @@
 #include <algorithm>
 #include <map>
 
+#include "common/api_limits.h"
+
 namespace quorate::kvbench {
 namespace {
 
@@ -11,7 +13,6 @@ constexpr int kExitUsage = 2;
 constexpr size_t kClientsMax = 100'000;
 constexpr size_t kKeysMax = 10'000'000;
 constexpr size_t kValueBytesMax = size_t{16} << 20;
-constexpr int64_t kTtlMillisecondsMax = 3'155'760'000'000;
 
 const std::map<std::string, TargetKind> kTargets = {
     {"quorate", TargetKind::kQuorate}, {"echo", TargetKind::kEcho}, {"etcd", TargetKind::kEtcd}};
@@ -67,7 +68,7 @@ void AddCommon(CLI::App* app, Options* options) {
          "--ttl", [options](int64_t ttl_ms) { options->ttl = std::chrono::milliseconds(ttl_ms); },
          "Quorate: each written key expires after this time, such as 500ms, 1s, 12h, 7d")
       ->transform(CLI::AsNumberWithUnit(kMillisecondsOfUnit, CLI::AsNumberWithUnit::UNIT_REQUIRED))
-      ->check(CLI::Range(int64_t{1}, kTtlMillisecondsMax))
+      ->check(CLI::Range(int64_t{1}, int64_t{kTtlMsMax}))
       ->option_text("DURATION");
   app->add_option("--seed", options->seed, "seed for the key order")->capture_default_str();
   app->add_option("--output", options->json, "one line of JSON, or text (the default)")

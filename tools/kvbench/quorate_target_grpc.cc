@@ -15,6 +15,7 @@
 #include "proto/error_detail.h"
 #include "proto/grpc_status.h"
 #include "proto/key_value_methods.h"
+#include "proto/keyspace_settings.h"
 #include "proto/result_status.h"
 #include "tools/kvbench/target_grpc.h"
 
@@ -309,8 +310,7 @@ QuorateTarget::QuorateTarget(const Options& options, const kv::v1::GetClusterSta
       keyspace_(options.keyspace),
       values_(options),
       ttl_(options.ttl),
-      rule_(keyspace.policy().routing() == kv::v1::ROUTING_WHOLE ? RoutingRule::kWhole
-                                                                 : RoutingRule::kTag),
+      rule_(RoutingRuleOf(keyspace.policy())),
       client_id_(NewClientId()),
       cluster_time_us_(state.cluster_time_us()) {
   for (const kv::v1::Node& node : state.nodes()) {

@@ -12,11 +12,14 @@
 #include "client/src/client_core.h"
 #include "client/src/convert.h"
 #include "client/src/transport/node_error.h"
+#include "common/api_limits.h"
 #include "fmt/format.h"
 #include "proto/error_detail.h"
 
 namespace quorate::client {
 namespace {
+
+static_assert(kTransactionStepsMax == kTransactionOperationsMax);
 
 TransactionResult FailedTransaction(size_t steps, const Result& why) {
   return {RefusedBatch(steps, why)};

@@ -19,7 +19,7 @@ RequestId RequestIds::Next(MonotonicTime now, uint64_t count) {
   sequence_ += count;
   return {.client_id = client_id_,
           .sequence = first,
-          .cluster_time_us = Estimate(now) / kTimeStepUs * kTimeStepUs};
+          .cluster_time_us = Estimate(now) / kRequestIdTimeStepUs * kRequestIdTimeStepUs};
 }
 
 void RequestIds::NoteClusterTime(uint64_t cluster_time_us, MonotonicTime now) {

@@ -4,6 +4,7 @@
 #include <array>
 #include <cstdint>
 
+#include "common/api_limits.h"
 #include "common/executor.h"
 #include "common/mutex.h"
 #include "quorate/result.h"
@@ -15,10 +16,6 @@ namespace quorate::client {
 // decreases, so servers forget a client's ids in the order issued. One per client; thread-safe.
 class RequestIds {
  public:
-  // The time of an id is rounded down to this, because a node can put several writes into one log
-  // entry only if their times are equal.
-  static constexpr uint64_t kTimeStepUs = 4000;
-
   explicit RequestIds(const std::array<uint8_t, 16>& client_id) : client_id_(client_id) {}
 
   // Reserves `count` sequence numbers, and returns the id of the first.

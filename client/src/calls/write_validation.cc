@@ -4,11 +4,15 @@
 #include <string_view>
 #include <utility>
 
+#include "common/api_limits.h"
 #include "fmt/format.h"
 #include "proto/error_detail.h"
 
 namespace quorate::client {
 namespace {
+
+// A public header cannot include the shared limits.
+static_assert(kTtlMax.count() == kTtlMsMax);
 
 constexpr std::pair<int64_t, std::string_view> kUnitsOfTtls[] = {
     {86'400'000, "d"}, {3'600'000, "h"}, {60'000, "min"}, {1000, "s"}};

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "proto/keyspace_settings.h"
+
 namespace quorate::client {
 namespace {
 
@@ -25,8 +27,7 @@ KnownKeyspaces::Partition PartitionFrom(const kv::v1::PartitionPlacement& placem
 KnownKeyspaces::Entry EntryFrom(const kv::v1::Keyspace& keyspace, uint64_t as_of) {
   KnownKeyspaces::Entry entry;
   entry.as_of = as_of;
-  entry.rule = keyspace.policy().routing() == kv::v1::ROUTING_WHOLE ? RoutingRule::kWhole
-                                                                    : RoutingRule::kTag;
+  entry.rule = RoutingRuleOf(keyspace.policy());
   entry.quorum = keyspace.policy().replication() == kv::v1::REPLICATION_QUORUM;
   entry.sloppy = keyspace.policy().on_partition() == kv::v1::ON_PARTITION_SLOPPY;
   if (kv::v1::ReadMode_IsValid(keyspace.policy().read())) {

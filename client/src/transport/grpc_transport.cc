@@ -14,6 +14,7 @@
 #include "client/src/transport/grpc_watch.h"
 #include "client/src/transport/node_error.h"
 #include "common/address.h"
+#include "common/api_limits.h"
 #include "common/mutex.h"
 #include "common/tls/grpc_dial.h"
 #include "proto/key_value_methods.h"
@@ -21,8 +22,6 @@
 namespace quorate::client {
 namespace {
 
-// The largest answer is a backup's page with a whole batch of touches and puts.
-constexpr int kMessageBytesMax = 24 << 20;
 // Larger requests use a unary call, since they would block the pipeline.
 constexpr size_t kPipelinedBytesMax = size_t{256} << 10;
 // Servers bound the streams of a connection; those beyond would wait, and look like silence.
@@ -32,8 +31,8 @@ constexpr Duration kReconnectInterval = std::chrono::seconds(1);
 
 grpc::ChannelArguments ChannelArgs(const GrpcDial& dial, const std::string& address) {
   grpc::ChannelArguments args;
-  args.SetMaxReceiveMessageSize(kMessageBytesMax);
-  args.SetMaxSendMessageSize(kMessageBytesMax);
+  args.SetMaxReceiveMessageSize(kGrpcAnswerBytesMax);
+  args.SetMaxSendMessageSize(kGrpcAnswerBytesMax);
   // Retries are ours: gRPC does not know which requests are safe to repeat.
   args.SetInt(GRPC_ARG_ENABLE_RETRIES, 0);
   args.SetInt(GRPC_ARG_INITIAL_RECONNECT_BACKOFF_MS, 100);

@@ -8,11 +8,11 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "common/api_limits.h"
 #include "internal/v1/cluster_state.pb.h"
 
 namespace quorate {
 
-inline constexpr uint64_t kKeepDroppedMsMax = uint64_t{366} * 86'400'000;
 // The longest step of a CountDown. Each step is a change of the cluster state.
 inline constexpr uint64_t kCountDownStepMs = 600'000;
 // How long replicas keep changes during a backup, and how long its job lasts without a renewal.

@@ -50,8 +50,7 @@ inline constexpr size_t kKeyspaceNameBytesMax = 64;
                                            const kv::v1::KeyspacePolicy& to);
 
 [[nodiscard]] inline RoutingRule RoutingRuleOf(const kv::v1::Keyspace& keyspace) {
-  return keyspace.policy().routing() == kv::v1::ROUTING_WHOLE ? RoutingRule::kWhole
-                                                              : RoutingRule::kTag;
+  return RoutingRuleOf(keyspace.policy());
 }
 
 [[nodiscard]] inline bool IsSloppy(const kv::v1::KeyspacePolicy& policy) {

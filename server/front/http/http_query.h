@@ -14,6 +14,7 @@
 #include <utility>
 #include <vector>
 
+#include "common/api_limits.h"
 #include "proto/error_detail.h"
 #include "server/front/http/http_text.h"
 #include "server/service/validate.h"
@@ -116,7 +117,7 @@ class QueryParameters {
 
  private:
   static constexpr uint64_t kDayMs = 86'400'000;
-  static constexpr uint64_t kTtlDaysMax = 36'525;
+  static constexpr uint64_t kTtlDaysMax = kTtlMsMax / kDayMs;
 
   // 0 where there is none.
   static std::pair<uint64_t, std::string> LeadingNumber(const std::string& text) {
