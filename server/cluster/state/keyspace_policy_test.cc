@@ -8,6 +8,7 @@
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "proto/error_detail.h"
+#include "server/cluster/state/state_lookup.h"
 
 namespace quorate {
 namespace {
@@ -153,6 +154,22 @@ TEST(KeyspacePolicyTest, TooFewNodesNamesBothNumbers) {
   const absl::Status status = CheckEnoughNodes(*policy, 2);
   EXPECT_THAT(std::string(status.message()), testing::HasSubstr("3 replicas"));
   EXPECT_THAT(std::string(status.message()), testing::HasSubstr("has 2"));
+}
+
+TEST(KeyspacePolicyTest, DrainedNodesDoNotCountForReplicas) {
+  internal::v1::ClusterState state;
+  for (const bool drained : {false, true, false}) {
+    state.add_nodes()->mutable_node()->set_drained(drained);
+  }
+  EXPECT_EQ(UndrainedNodeCount(state), 2U);
+}
+
+TEST(KeyspacePolicyTest, TargetPolicyFollowsARunningChange) {
+  kv::v1::Keyspace keyspace;
+  keyspace.mutable_policy()->set_ttl_ms(1);
+  EXPECT_EQ(TargetPolicy(keyspace).ttl_ms(), 1U);
+  keyspace.mutable_change()->mutable_to()->set_ttl_ms(2);
+  EXPECT_EQ(TargetPolicy(keyspace).ttl_ms(), 2U);
 }
 
 TEST(KeyspacePolicyTest, Names) {
