@@ -6,6 +6,7 @@
 #include <optional>
 #include <string_view>
 
+#include "common/encoding.h"
 #include "proto/error_detail.h"
 #include "server/runtime/log.h"
 
@@ -13,15 +14,6 @@ namespace quorate {
 namespace {
 
 constexpr size_t kTraceIdBytesMax = 32;
-
-std::string Hex(std::string_view bytes) {
-  std::string hex;
-  hex.reserve(2 * bytes.size());
-  for (const char c : bytes) {
-    hex += fmt::format("{:02x}", static_cast<uint8_t>(c));
-  }
-  return hex;
-}
 
 // "-" for what never began or never ended.
 std::string Milliseconds(std::optional<MonotonicTime> from, std::optional<MonotonicTime> to) {
@@ -49,7 +41,7 @@ std::string RequestIdText(const kv::v1::RequestHeader* header) {
   if (header == nullptr || !header->has_request_id()) {
     return "-";
   }
-  return fmt::format("{}:{}", Hex(header->request_id().client_id()),
+  return fmt::format("{}:{}", ToHex(header->request_id().client_id()),
                      header->request_id().sequence());
 }
 
@@ -57,7 +49,7 @@ std::string TraceIdText(const kv::v1::RequestHeader* header) {
   if (header == nullptr || header->trace().trace_id().empty()) {
     return "-";
   }
-  return Hex(header->trace().trace_id().substr(0, kTraceIdBytesMax));
+  return ToHex(header->trace().trace_id().substr(0, kTraceIdBytesMax));
 }
 
 std::string ResultText(const absl::Status& status) {

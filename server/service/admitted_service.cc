@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "common/routing_key.h"
+#include "proto/condition.h"
 #include "server/entry/admission.h"
 #include "server/service/key_operation.h"
 #include "server/service/validate.h"
@@ -36,7 +37,7 @@ AdmissionWindow::Request DescribeWork(const CallContext& call, const Request& re
     work.cost += kOperationCost * static_cast<size_t>(request.operations_size());
   } else if constexpr (OperationAmong<Request, kv::v1::TouchRequest, kv::v1::DeleteRequest>) {
     // Locks are renewed and released like this.
-    if (request.condition().test_case() != kv::v1::Condition::TEST_NOT_SET) {
+    if (IsConditionSet(request.condition())) {
       work.kind = AdmissionWindow::Kind::kLock;
     }
   }

@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "common/api_limits.h"
 #include "common/backoff.h"
 #include "fmt/format.h"
 #include "proto/error_detail.h"
@@ -25,7 +26,6 @@ constexpr Duration kStepMargin = std::chrono::milliseconds(20);
 constexpr Duration kAttemptsTime = LeaderSearch::kTimeMax;
 constexpr Backoff kAttemptBackoff{std::chrono::milliseconds(1), std::chrono::milliseconds(32)};
 constexpr uint32_t kConflictDelayMs = 20;
-constexpr uint64_t kIdTimeStepUs = 4000;
 constexpr Duration kMarkPause = std::chrono::milliseconds(20);
 
 // Keeps the reason and the message, with advice to retry where a lock or a full queue was the
@@ -126,7 +126,7 @@ uint64_t TransactionCoordinator::BeganUs(const TransactionPlan& plan) {
   // With the id's time, a transaction keeps its age when the client retries. Clients round that
   // time, and equally old transactions would give way to each other.
   return plan.request_id ? std::min(now_us, plan.request_id->cluster_time_us() +
-                                                UniformBelow(random_, kIdTimeStepUs))
+                                                UniformBelow(random_, kRequestIdTimeStepUs))
                          : now_us;
 }
 

@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "common/encoding.h"
 #include "common/status_macros.h"
 #include "fmt/format.h"
 #include "fmt/ranges.h"
@@ -311,13 +312,6 @@ bool SameAnnouncement(const NodeRecord& a, const NodeRecord& b) {
          a.node().feature_level() == b.node().feature_level();
 }
 
-std::string HexId(std::string_view bytes) {
-  std::string hex;
-  hex.reserve(2 * bytes.size());
-  for (const char c : bytes) {
-    hex += fmt::format("{:02x}", static_cast<unsigned char>(c));
-  }
-  return hex;
-}
+std::string HexId(std::string_view bytes) { return ToHex(bytes); }
 
 }  // namespace quorate

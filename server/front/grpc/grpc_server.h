@@ -6,6 +6,7 @@
 #include <string>
 
 #include "absl/status/statusor.h"
+#include "common/api_limits.h"
 #include "server/entry/admin_interface.h"
 #include "server/entry/request_entry.h"
 #include "server/entry/services.h"
@@ -33,8 +34,7 @@ struct GrpcServerOptions {
   bool authenticates_first = true;
   // The largest request. It fits a 16 MiB value and its key.
   size_t message_bytes_max = size_t{20} << 20;
-  // The largest answer is a backup's page with a whole batch of touches and puts.
-  size_t answer_bytes_max = size_t{24} << 20;
+  size_t answer_bytes_max = kGrpcAnswerBytesMax;
   // Connections open at a time; more are closed at once.
   size_t connections_max = 10'000;
   // Limits a connection's concurrent requests, including watches. The client queues the rest.

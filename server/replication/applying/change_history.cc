@@ -5,7 +5,6 @@
 namespace quorate {
 namespace {
 
-constexpr uint64_t kMarksInKeepTime = 8;
 constexpr uint64_t kMarksApartUsMin = 10'000'000;
 
 void DropOldRows(const HistoryStep& step, uint64_t age_us, internal::v1::ChangeHistory* history,

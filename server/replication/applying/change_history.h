@@ -10,6 +10,9 @@
 
 namespace quorate {
 
+// Old changes are dropped in this many steps during the time for which they are kept.
+inline constexpr uint64_t kMarksInKeepTime = 8;
+
 struct HistoryPoint {
   uint64_t stamp = 0;
   uint64_t age_us = 0;

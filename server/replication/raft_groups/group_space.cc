@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "server/replication/applying/change_history.h"
 #include "server/replication/applying/command_chunks.h"
 #include "server/replication/applying/command_keys.h"
 #include "server/replication/applying/rewrites.h"
@@ -109,7 +110,8 @@ void Group::OnImpairedChanged(MonotonicTime now) {
 
 // Replicas drop old changes when they apply an entry, and full disks may let no write in.
 void Group::AgeChangesIfSpaceIsShort(MonotonicTime now) {
-  const std::chrono::milliseconds idle_max(std::max<uint64_t>(5000, spec_.changes_ms / 8));
+  const std::chrono::milliseconds idle_max(
+      std::max<uint64_t>(5000, spec_.changes_ms / kMarksInKeepTime));
   constexpr int kCleanupEntriesMax = 3;  // a follower may hear late that none are kept
   const auto is_short = [this](const auto& member) {
     return ImpairmentOf(*impaired_, member.second).disk.level != DiskLevel::kHasRoom;

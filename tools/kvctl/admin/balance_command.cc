@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "client/src/convert.h"
+#include "common/api_limits.h"
 #include "common/status_macros.h"
 #include "common/text_parsing.h"
 #include "fmt/format.h"
@@ -50,7 +51,7 @@ absl::Status RunClusterSet(Context& context, client::Client* client, const Setti
   }
   if (flags.keep_dropped) {
     const auto time = *flags.keep_dropped == "0" ? 0 : ParseMilliseconds(*flags.keep_dropped);
-    if (!time || std::chrono::duration<double, std::milli>(*time) > std::chrono::days(366)) {
+    if (!time || *time > static_cast<double>(kKeepDroppedMsMax)) {
       return UsageError("--keep-dropped: 0, or a time up to a year, such as 24h or 7d");
     }
     request.mutable_settings()->set_keep_dropped_ms(static_cast<uint64_t>(*time));

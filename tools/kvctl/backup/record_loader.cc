@@ -6,6 +6,7 @@
 #include "common/routing_key.h"
 #include "common/status_macros.h"
 #include "fmt/format.h"
+#include "proto/keyspace_settings.h"
 
 namespace quorate::kvctl {
 namespace {
@@ -47,8 +48,7 @@ bool RecordLoader::Skip(uint64_t records) {
 }
 
 absl::Status RecordLoader::Add(const SavedKeyspace& source, kv::v1::StoredRecord record) {
-  const RoutingRule rule =
-      source.policy().routing() == kv::v1::ROUTING_WHOLE ? RoutingRule::kWhole : RoutingRule::kTag;
+  const RoutingRule rule = RoutingRuleOf(source.policy());
   const uint64_t hash = RoutingHash(RoutingKey(record.key(), rule));
   const size_t index = PartitionOfHash(hash, target_.partitions);
   Partition& partition = partitions_[index];
