@@ -6,6 +6,7 @@
 #include <string_view>
 #include <utility>
 
+#include "common/encoding.h"
 #include "proto/error_detail.h"
 #include "server/front/http/http_text.h"
 #include "server/service/json_text.h"
@@ -29,7 +30,7 @@ HttpAnswer AnswerWith(int status, const std::string& outcome) {
 
 void SetTag(const std::string& version, HttpAnswer* answer) {
   if (!version.empty()) {
-    answer->headers["ETag"] = fmt::format("\"{}\"", HexText(version));
+    answer->headers["ETag"] = fmt::format("\"{}\"", ToHex(version));
   }
 }
 
@@ -43,7 +44,7 @@ void SetReceiptAndSession(const Message& message, HttpAnswer* answer) {
     }
   }
   if (message.has_session_token()) {
-    const std::string token = HexText(message.session_token().SerializeAsString());
+    const std::string token = ToHex(message.session_token().SerializeAsString());
     answer->headers["Quorate-Session"] = token.empty() ? "new"
                                          : token.size() > kHttpSessionBytesMax
                                              ? kHttpLinearizableSession
@@ -158,7 +159,7 @@ HttpAnswer SiblingsAnswer(const kv::v1::GetResponse& response) {
   answer.body = fmt::format(
       R"({{"reason":"SIBLINGS","outcome":"done","message":"the key has {} values; a PUT with )"
       R"(this Quorate-Context replaces them","context":"{}",)",
-      response.siblings_size() + 1, HexText(response.context()));
+      response.siblings_size() + 1, ToHex(response.context()));
   AppendValues(response, &answer.body);
   answer.body += "}\n";
   return answer;
@@ -212,7 +213,7 @@ HttpAnswer HttpGetAnswer(const HttpConditions& conditions, kv::v1::GetResponse r
     answer.headers["Quorate-Ttl-Ms"] = std::to_string(response.ttl_ms());
   }
   if (!response.context().empty()) {
-    answer.headers["Quorate-Context"] = HexText(response.context());
+    answer.headers["Quorate-Context"] = ToHex(response.context());
   }
   SetReceiptAndSession(response.header(), &answer);
   return answer;
@@ -258,7 +259,7 @@ std::string HttpScanLines(const kv::v1::ScanResponse& page, bool keys_only) {
     if (entry.ttl_ms() != 0) {
       lines += fmt::format(R"(,"ttl_ms":{})", entry.ttl_ms());
     }
-    lines += fmt::format(",\"version\":\"{}\"}}\n", HexText(entry.version()));
+    lines += fmt::format(",\"version\":\"{}\"}}\n", ToHex(entry.version()));
   }
   return lines;
 }

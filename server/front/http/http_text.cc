@@ -6,8 +6,6 @@
 
 namespace quorate {
 
-std::string HexText(std::string_view bytes) { return ToHex(bytes); }
-
 std::optional<std::string> BytesOfHexText(std::string_view text) {
   const auto bytes = FromHex(text);
   return bytes.ok() && ToHex(*bytes) == text ? std::optional(*bytes) : std::nullopt;

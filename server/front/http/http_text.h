@@ -9,9 +9,7 @@
 
 namespace quorate {
 
-// Returns lowercase hex, as kvctl prints versions.
-[[nodiscard]] std::string HexText(std::string_view bytes);
-// Reverses HexText, or returns nullopt for any other text.
+// Reverses ToHex, or returns nullopt for any other text, even with uppercase digits.
 [[nodiscard]] std::optional<std::string> BytesOfHexText(std::string_view text);
 
 // Returns nullopt if a % is not followed by two hexadecimal digits.

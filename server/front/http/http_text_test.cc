@@ -3,6 +3,8 @@
 
 #include <gtest/gtest.h>
 
+#include "common/encoding.h"
+
 namespace quorate {
 namespace {
 
@@ -15,8 +17,8 @@ std::string JsonOfBytes(std::string_view bytes) {
 TEST(HttpTextTest, EveryByteComesBackFromHexAndFromPercents) {
   for (int number = 0; number < 256; ++number) {
     const std::string byte(1, static_cast<char>(number));
-    EXPECT_EQ(BytesOfHexText(HexText(byte)), byte);
-    EXPECT_EQ(PercentDecoded("a+%" + HexText(byte)), "a+" + byte);
+    EXPECT_EQ(BytesOfHexText(ToHex(byte)), byte);
+    EXPECT_EQ(PercentDecoded("a+%" + ToHex(byte)), "a+" + byte);
   }
   EXPECT_EQ(PercentDecoded("%2F%252f"), "/%2f");
   for (const char* bad : {"%", "%4", "%4g", "%-1", "%u0041"}) {

@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "common/encoding.h"
 #include "common/text_parsing.h"
 #include "proto/error_detail.h"
 #include "proto/json_lines.h"
@@ -105,7 +106,7 @@ std::string HttpTransactLines(const kv::v1::TransactRequest& request,
       lines += fmt::format(R"(,"ttl_ms":{})", result.ttl_ms());
     }
     if (!result.version().empty()) {
-      lines += fmt::format(R"(,"version":"{}")", HexText(result.version()));
+      lines += fmt::format(R"(,"version":"{}")", ToHex(result.version()));
     }
     lines += "}\n";
   }

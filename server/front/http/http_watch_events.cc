@@ -5,6 +5,7 @@
 
 #include <string_view>
 
+#include "common/encoding.h"
 #include "proto/error_detail.h"
 #include "server/front/http/http_head.h"
 #include "server/front/http/http_text.h"
@@ -33,9 +34,9 @@ void AppendEventFields(const kv::v1::WatchEvent& event, bool keys_only, std::str
     AppendJsonBytes("value", event.value(), json);
   }
   *json +=
-      fmt::format(R"(,"version":"{}","partition":{})", HexText(event.version()), event.partition());
+      fmt::format(R"(,"version":"{}","partition":{})", ToHex(event.version()), event.partition());
   if (present) {
-    *json += fmt::format(R"(,"as_of":"{}")", HexText(event.as_of()));
+    *json += fmt::format(R"(,"as_of":"{}")", ToHex(event.as_of()));
   }
 }
 
@@ -76,7 +77,7 @@ void AppendHttpWatchEvent(const kv::v1::WatchResponse& message, int index, bool 
   }
   *text += "}\n";
   if (index + 1 == HttpWatchEventCount(message)) {
-    *text += fmt::format("id: {}\n", HexText(message.resume_token()));
+    *text += fmt::format("id: {}\n", ToHex(message.resume_token()));
   }
   *text += '\n';
 }
