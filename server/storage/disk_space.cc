@@ -38,7 +38,8 @@ constexpr int64_t kCopiesInData = 2;
 constexpr int64_t kWriteOverheadBytes = 256;
 constexpr int64_t kMeasureEveryBytesMax = int64_t{64} << 20;
 constexpr Duration kLastingAfter = std::chrono::seconds(4);
-// Less room for touches restarts that wait, but only so often, since the room may hover at a limit.
+// Each limit that a full disk passes restarts that wait, but only so often, since it may hover
+// there.
 constexpr Duration kLastingRestartInterval = std::chrono::seconds(20);
 constexpr Duration kRewriteRetriedWithin = std::chrono::seconds(2);
 constexpr Duration kBallastInterval = std::chrono::minutes(1);
@@ -315,11 +316,11 @@ void DiskSpace::SetLevel(int64_t room, int64_t unit) {
   }
   const auto level = static_cast<DiskLevel>(reached);
   const TouchRoom touches = TouchRoomOf(room, unit);
-  if (level > before) {
+  MonotonicTime& next_restart_at = next_restart_at_[reached + static_cast<size_t>(touches)];
+  if ((level > before || touches > state().touches) &&
+      (before < DiskLevel::kFull || now >= next_restart_at)) {
     level_rose_at_ = now;
-  } else if (touches > state().touches && now >= next_restart_at_) {
-    level_rose_at_ = now;
-    next_restart_at_ = now + kLastingRestartInterval;
+    next_restart_at = now + kLastingRestartInterval;
   }
   state_ = {.level = level,
             .lasting = reached > 0 && now - level_rose_at_ >= kLastingAfter,

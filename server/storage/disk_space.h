@@ -155,7 +155,7 @@ class DiskSpace {
   MonotonicTime throttled_until_ ABSL_GUARDED_BY(mutex_){};
   // Only Measure uses these.
   MonotonicTime level_rose_at_{};
-  MonotonicTime next_restart_at_{};
+  std::array<MonotonicTime, 6> next_restart_at_{};  // by the sum of DiskLevel and TouchRoom
   MonotonicTime exhausted_until_{};
   MonotonicTime next_ballast_at_{};
 };

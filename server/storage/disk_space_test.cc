@@ -140,13 +140,15 @@ TEST_F(DiskSpaceTest, ExhaustionEndsAfterSomeSecondsWithRoomForDeletes) {
   EXPECT_EQ(space_.state().level, DiskLevel::kFull);
 }
 
-TEST_F(DiskSpaceTest, AShortageLastsWhileTheRoomForTouchesHovers) {
-  for (int second = 0; second < 6; ++second) {
-    SetFreeUnits(11);
-    time_.RunFor(std::chrono::seconds(1));
-    SetFreeUnits(9);
+TEST_F(DiskSpaceTest, AShortageLastsWhileTheRoomHoversAtALimit) {
+  for (const uint64_t limit : {10, 7, 4}) {
+    SetFreeUnits(limit - 1);
+    EXPECT_FALSE(space_.state().lasting) << limit;
+    time_.RunFor(std::chrono::seconds(5));
+    SetFreeUnits(limit + 1);
+    SetFreeUnits(limit - 1);
+    EXPECT_TRUE(space_.state().lasting) << limit;
   }
-  EXPECT_TRUE(space_.state().lasting);
 }
 
 TEST_F(DiskSpaceTest, ValuesDoNotCountAsKeptChanges) {
