@@ -122,7 +122,7 @@ class IncomingRequest : public std::enable_shared_from_this<IncomingRequest<Requ
   friend OwnReply;
 
   void OnReply(absl::StatusOr<Response> response) {
-    if (response.ok() && ticket_) {
+    if (response.ok() && ticket_ && !method_.front_charges_response) {
       if constexpr (!std::is_same_v<Response, kv::v1::ScanResponse>) {
         ticket_->Answered(response->ByteSizeLong());
       } else if (absl::Status full = ticket_->ChargePage(response->ByteSizeLong()); !full.ok()) {

@@ -64,7 +64,7 @@ TEST_F(IncomingRequestTest, AResponseCountsUntilTheFrontReleasesIt) {
   response.set_value(std::string(500, 'v'));
   auto unsent = Enter<GetRequest>({}, response);
   EXPECT_EQ(entry_.admission().UsageOf(RequestKind::kRead).bytes, response.ByteSizeLong());
-  unsent->ticket()->Answered(700);  // as a front does whose encoding is larger
+  unsent->ticket()->Answered(700);  // as for the next page of a scan
   EXPECT_EQ(entry_.admission().UsageOf(RequestKind::kRead).bytes, 700U);
   unsent.reset();
   EXPECT_EQ(entry_.admission().UsageOf(RequestKind::kRead).bytes, 0U);

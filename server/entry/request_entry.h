@@ -27,6 +27,7 @@ struct EntryMethod {
   RequestKind kind = RequestKind::kAdmin;
   bool writes = false;  // a lost reply leaves the outcome unknown
   bool bypasses_limits = false;
+  bool front_charges_response = false;  // its encoding differs in size from the message
   Duration default_timeout = kTimeoutDefault;
   RequestMethodMetrics* metrics = nullptr;  // null: neither counted nor logged
 };

@@ -59,8 +59,7 @@ template <class Request, class Response = ResponseOf<Request>>
 class ServiceCall final : public IncomingRequest<Request> {
  public:
   ServiceCall(DataPort* port, const Request& request)
-      : IncomingRequest<Request>(port->entry, port->entry->MethodFor<Request>(), request),
-        port_(port) {
+      : IncomingRequest<Request>(port->entry, MethodOf(port->entry), request), port_(port) {
     MutexLock lock(&port_->mutex);
     ++port_->pending_calls;
   }
@@ -94,6 +93,12 @@ class ServiceCall final : public IncomingRequest<Request> {
   }
 
  private:
+  static EntryMethod MethodOf(RequestEntry* entry) {
+    EntryMethod method = entry->MethodFor<Request>();
+    method.front_charges_response = true;
+    return method;
+  }
+
   void Respond(absl::StatusOr<Response> response) override {
     MutexLock lock(&mutex_);
     answer_ = std::move(response);
