@@ -42,7 +42,7 @@ quorate_library(quorate_kvctl
           console/console_settings.cc demo/lab.cc demo/lab_clients.cc demo/peer_links.cc
           measure/distribution.cc measure/measurements.cc measure/replay.cc measure/reports.cc
           measure/staleness_command.cc measure/top_command.cc measure/tuning.cc measure/tuning_plot.cc
-          admin/wait_loop.cc cli/command_error.cc output/rows.cc
+          admin/wait_loop.cc cli/command_error.cc output/row_list.cc
   DEPENDS quorate_client quorate_json_lines quorate_man CLI11::CLI11 PkgConfig::XXHASH
           PkgConfig::LIBEDIT PkgConfig::UNPACKERS BZip2::BZip2 absl::flat_hash_map absl::strings fmt::fmt
           quorate_proto_manifest PkgConfig::TINYXML2 OpenSSL::Crypto absl::cord absl::time ${CMAKE_DL_LIBS}
@@ -63,5 +63,5 @@ quorate_test(kvctl_test ONE_THREAD
           data/watch_test.cc import/import_input_test.cc import/importer_test.cc import/put_batcher_test.cc
           kvctl_test.cc output/ttl_text_test.cc backup/catalog_test.cc backup/record_file_test.cc
           backup/s3/s3_settings_test.cc measure/tuning_test.cc admin/wait_loop_test.cc cli/moment_test.cc
-          cli/command_error_test.cc output/rows_test.cc
+          cli/command_error_test.cc output/row_list_test.cc
   DEPENDS quorate_kvctl)

@@ -32,7 +32,7 @@ absl::Status ShowCertificates(Context& context, const std::string& path, const s
   if (!certificates.ok()) {
     return InFile(path, certificates.status());
   }
-  Rows rows({"file", "kind", "name", "issuer", "hosts", "valid until", "valid"});
+  RowList rows({"file", "kind", "name", "issuer", "hosts", "valid until", "valid"});
   for (const Certificate& each : *certificates) {
     const char* const holder = CheckNamedNode(each).ok() ? "node" : "user";
     const char* const kind = each.is_authority() ? "authority" : holder;

@@ -93,7 +93,7 @@ std::string ProgressText(const kv::v1::GetBalanceResponse& balance) {
 
 void PrintBalance(Context& context, const kv::v1::GetBalanceResponse& balance,
                   const client::ClusterState& state) {
-  Rows rows({"node", "replicas", "replica bounds", "leaders", "leader bounds"});
+  RowList rows({"node", "replicas", "replica bounds", "leaders", "leader bounds"});
   for (const kv::v1::NodeLoad& load : balance.nodes()) {
     rows.Add({{"id", load.node_id(), "node"},
               {"replicas", load.replicas()},

@@ -38,7 +38,7 @@ void PrintClusterRecovery(Context& context, const ClusterRecoverFlags& flags,
   const std::string state = !result.changed ? "was recovered before"
                             : flags.dry_run ? "would be recovered"
                                             : "recovered";
-  Rows rows({"node", "voted", "line", "epoch", "becomes"});
+  RowList rows({"node", "voted", "line", "epoch", "becomes"});
   for (const client::Node& node : answers.state.nodes) {
     if (node.removed) {
       continue;
@@ -94,7 +94,7 @@ bool Acts(const Recovery& recovery) {
 }
 
 void PrintLosses(Context& context, const Recovery& recovery, bool dry_run) {
-  Rows rows({"keyspace", "partition", "silent nodes", "goes on", "may lose"});
+  RowList rows({"keyspace", "partition", "silent nodes", "goes on", "may lose"});
   for (const Loss& loss : recovery.losses) {
     const uint64_t from = loss.survivor.node_id;
     rows.Add({{"keyspace", loss.keyspace},

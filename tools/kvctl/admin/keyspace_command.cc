@@ -296,7 +296,7 @@ absl::Status ListHiddenKeyspaces(Context& context, client::Client* client) {
   request.set_with_hidden(true);
   const auto state = CallMetaLeader(client, request, context.admin_options());
   RETURN_IF_ERROR(context.Check(state));
-  Rows rows({"keyspace", "state", "kept for"});
+  RowList rows({"keyspace", "state", "kept for"});
   for (const kv::v1::Keyspace& keyspace : state.response.keyspaces()) {
     if (IsHidden(keyspace)) {
       rows.Add({{"name", keyspace.name(), "keyspace"},
@@ -326,7 +326,7 @@ absl::Status RunKeyspaceList(Context& context, client::Client* client, const Key
 
 // Returns how many partitions no node reported.
 size_t PrintSizes(Context& context, const std::vector<KeyspaceSize>& keyspaces) {
-  Rows rows({"keyspace", "keys", "bytes", "exact"});
+  RowList rows({"keyspace", "keys", "bytes", "exact"});
   size_t all_missing = 0;
   for (auto [name, sum, missing] : keyspaces) {
     sum.exact &= missing == 0;

@@ -151,7 +151,7 @@ absl::Status RunPartitionList(Context& context, client::Client* /*client*/,
   }
   const std::string replicas_column =
       flags.checksum ? "replicas (node:applied/checksum)" : "replicas (node:applied)";
-  Rows rows({"partition", "group", "leader", "term", replicas_column});
+  RowList rows({"partition", "group", "leader", "term", replicas_column});
   for (const auto& partition : keyspace->partitions) {
     if (flags.node != 0 && !Holds(partition.replicas, flags.node)) {
       continue;
@@ -279,7 +279,7 @@ absl::Status RunPartitionExplain(Context& context, client::Client* client,
     context.Write(ExplanationText(result));
     return absl::OkStatus();
   }
-  Rows rows({"node", "replica", "zone", "why"});
+  RowList rows({"node", "replica", "zone", "why"});
   for (const client::NodeExplanation& node : result.nodes) {
     rows.Add({{"node", node.node_id},
               {"zone", node.zone},

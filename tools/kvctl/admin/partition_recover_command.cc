@@ -77,7 +77,7 @@ void PrintRecovery(Context& context, const RecoverFlags& flags,
   const std::string state = !result.changed ? "was recovered before"
                             : flags.dry_run ? "would be recovered"
                                             : "recovered";
-  Rows rows({"node", "incarnation", "was", "log ends at", "term", "becomes"});
+  RowList rows({"node", "incarnation", "was", "log ends at", "term", "becomes"});
   for (const Contender& contender : contenders) {
     const bool survives = contender.ref.incarnation == survivor.ref.incarnation;
     const std::string becomes = survives ? "the only one" : "removed";

@@ -108,7 +108,7 @@ void PrintAnswers(Context& context, const Answers& answers) {
     return std::tie(a.second->keyspace, a.second->partition, a.first, a.second->peer_node) <
            std::tie(b.second->keyspace, b.second->partition, b.first, b.second->peer_node);
   });
-  Rows rows({"keyspace", "partition", "nodes", "state", "last equal", "keys repaired", "bytes"});
+  RowList rows({"keyspace", "partition", "nodes", "state", "last equal", "keys repaired", "bytes"});
   for (const auto& [node, progress] : all) {
     rows.Add(ComparisonRow(node, *progress));
   }

@@ -200,9 +200,9 @@ std::string TasksText(const std::vector<TaskRow>& rows, bool colour) {
   return table.Fitted({"for"}).Aligned(colour) + "\n" + ReasonsText(rows);
 }
 
-Rows DescribeTasks(const std::vector<TaskRow>& rows) {
-  Rows tasks({"kind", "keyspace", "partition", "from", "to", "done", "left", "unit", "age_ms",
-              "idle_ms", "stuck", "waits_for", "left_ms"});
+RowList DescribeTasks(const std::vector<TaskRow>& rows) {
+  RowList tasks({"kind", "keyspace", "partition", "from", "to", "done", "left", "unit", "age_ms",
+                 "idle_ms", "stuck", "waits_for", "left_ms"});
   const auto number = [](const char* key, const Json& value) {
     return RowField{key, value, key, value.is_null() ? "" : value.dump()};
   };

@@ -9,7 +9,7 @@
 
 #include "quorate/cluster.h"
 #include "tools/kvctl/output/json.h"
-#include "tools/kvctl/output/rows.h"
+#include "tools/kvctl/output/row_list.h"
 
 namespace quorate::kvctl {
 
@@ -43,7 +43,7 @@ struct TaskRow {
 // Returns a table for 80 columns, followed by what each task waits for.
 [[nodiscard]] std::string TasksText(const std::vector<TaskRow>& rows, bool colour);
 // This is for programs, so it truncates and rounds nothing.
-[[nodiscard]] Rows DescribeTasks(const std::vector<TaskRow>& rows);
+[[nodiscard]] RowList DescribeTasks(const std::vector<TaskRow>& rows);
 
 }  // namespace quorate::kvctl
 

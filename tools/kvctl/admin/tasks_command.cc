@@ -65,7 +65,7 @@ absl::Status RunTasks(Context& context, client::Client* client) {
   if (context.format() == Format::kTable) {
     context.WriteRaw(TasksText(rows, context.colour()));
   } else {
-    const Rows tasks = DescribeTasks(rows);
+    const RowList tasks = DescribeTasks(rows);
     context.Print(tasks.table(),
                   {{"tasks", tasks.json()}, {"left_out", listed.left_out}, {"silent", silent}},
                   "tasks");

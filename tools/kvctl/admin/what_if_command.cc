@@ -21,7 +21,8 @@ struct WhatIfFlags {
 };
 
 absl::Status PrintOutlook(Context& context, const kv::v1::WhatIfResponse& outlook) {
-  Rows rows({"keyspace", "partitions", "readable", "writable", "no replica", "to copy", "bytes"});
+  RowList rows(
+      {"keyspace", "partitions", "readable", "writable", "no replica", "to copy", "bytes"});
   bool all_serve = true;
   uint64_t left_short = 0;
   for (const kv::v1::KeyspaceOutlook& each : outlook.keyspaces()) {

@@ -202,7 +202,7 @@ absl::Status RunBackupJobs(Context& context, client::Client* /*client*/, const B
                         "there is no such job; `kvctl backup jobs` lists them");
   }
   const bool ends = flags.all_jobs || !flags.job.empty();
-  Rows rows({"job", "lapses within", "keyspaces"});
+  RowList rows({"job", "lapses within", "keyspaces"});
   for (const auto& [id, job] : jobs) {
     if (ends) {
       kv::v1::RegisterBackupRequest end;

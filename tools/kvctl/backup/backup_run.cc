@@ -216,7 +216,7 @@ std::string MissingText(const Missing& missing) {
 }
 
 void PrintSnapshots(Context& context, const std::vector<Snapshot>& snapshots, Json json) {
-  Rows rows({"keyspace", "state of", "records", "size", "changes"});
+  RowList rows({"keyspace", "state of", "records", "size", "changes"});
   json["backup"] = snapshots.front().backup;
   json["time"] = snapshots.front().manifest.time();
   json["cluster_id"] = snapshots.front().manifest.cluster_id();

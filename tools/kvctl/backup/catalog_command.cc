@@ -132,7 +132,7 @@ absl::Status KeepNewest(FileStore& store, std::set<std::string>* backups) {
   return absl::OkStatus();
 }
 
-void AddVerdict(const Backup& backup, const Verdict& verdict, Rows* rows) {
+void AddVerdict(const Backup& backup, const Verdict& verdict, RowList* rows) {
   const bool is_known = verdict.unchecked.ok() || !verdict.faults.empty();
   const bool is_ok = is_known && verdict.faults.empty() && verdict.missing.empty();
   const std::string result = is_ok                    ? "ok"
@@ -152,7 +152,7 @@ void AddVerdict(const Backup& backup, const Verdict& verdict, Rows* rows) {
 absl::Status VerifyCommand(Context& context, const CatalogFlags& flags, BackupRun& run,
                            FileStore& store, std::set<std::string>& backups) {
   RETURN_IF_ERROR(flags.newest ? KeepNewest(store, &backups) : absl::OkStatus());
-  Rows rows({"backup", "snapshots", "result"});
+  RowList rows({"backup", "snapshots", "result"});
   Verdict total;
   ProgressState read;
   for (auto name = backups.begin(); name != backups.end() && !absl::IsUnavailable(total.unchecked);
@@ -197,7 +197,7 @@ absl::Status PruneCommand(Context& context, const CatalogFlags& flags, BackupRun
                           FileStore& /*store*/, std::set<std::string>& /*backups*/) {
   ASSIGN_OR_RETURN(auto retention, RetentionOf(flags.retention));
   retention.cluster = flags.cluster;
-  Rows rows({"backup", "size", "deleted"});
+  RowList rows({"backup", "size", "deleted"});
   absl::Status status = run.Prune(retention, flags.dry_run, [&](const Backup& backup) {
     rows.Add({{"backup", backup.name},
               {"bytes", backup.bytes, "size", BytesText(backup.bytes)},

@@ -86,7 +86,7 @@ absl::Status RestoreUsers(Context& context, ClusterLink* link, const Choice& cho
                                        ? absl::StatusOr<kv::v1::Access>(shown.access())
                                        : link->Call(kv::v1::ExportAccessRequest()));
   const std::string kind_column = options.dry_run ? "would add" : "added";
-  Rows rows({kind_column, "of", "what"});
+  RowList rows({kind_column, "of", "what"});
   absl::Status status;
   for (const kv::v1::AccessChange& change : MissingAccess(saved, now)) {
     kv::v1::ChangeAccessRequest request;

@@ -154,12 +154,12 @@ void Context::Print(const Table& table, const Json& json, std::string_view list)
   }
 }
 
-void Context::PrintRows(const Rows& rows, const std::string& list) {
+void Context::PrintRows(const RowList& rows, const std::string& list) {
   Print(rows.table(), {{list, rows.json()}}, list);
 }
 
 void Context::PrintRow(std::vector<std::string> columns, const std::vector<RowField>& fields) {
-  Rows rows(std::move(columns));
+  RowList rows(std::move(columns));
   rows.Add(fields);
   Print(rows.table(), rows.json().front());
 }

@@ -13,7 +13,7 @@
 #include "tools/kvctl/cli/settings.h"
 #include "tools/kvctl/output/encoding.h"
 #include "tools/kvctl/output/json.h"
-#include "tools/kvctl/output/rows.h"
+#include "tools/kvctl/output/row_list.h"
 #include "tools/kvctl/output/table.h"
 
 namespace quorate::kvctl {
@@ -52,7 +52,7 @@ class Context {
   // the whole object if `list` is empty.
   void Print(const Table& table, const Json& json, std::string_view list = {});
   // Prints a result whose JSON is {list: rows}.
-  void PrintRows(const Rows& rows, const std::string& list);
+  void PrintRows(const RowList& rows, const std::string& list);
   // Prints a result of one row, whose JSON is one object.
   void PrintRow(std::vector<std::string> columns, const std::vector<RowField>& fields);
   // Formats a size with its unit for people, and as a number for programs.

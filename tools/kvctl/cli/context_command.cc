@@ -135,7 +135,7 @@ absl::Status RunContextUse(Context& context, const ContextFlags& flags) {
 
 absl::Status RunContextShow(Context& context) {
   const GlobalOptions& options = context.options();
-  Rows rows({"setting", "value", "from"});
+  RowList rows({"setting", "value", "from"});
   for (const SettingOrigin& origin : options.origins) {
     const std::string from = origin.from == "context" ? "context " + options.context : origin.from;
     rows.Add(

@@ -199,7 +199,7 @@ absl::Status Demo::Load() {
 
 void Demo::Print() {
   const auto variables = VariablesFor(cluster_.endpoints(), cluster_.credentials());
-  Rows rows({"node", "address", "metrics", "pid", "log"});
+  RowList rows({"node", "address", "metrics", "pid", "log"});
   for (size_t i = 0; i < cluster_.nodes().size(); ++i) {
     const DemoNode& node = cluster_.nodes()[i];
     const std::string metrics =

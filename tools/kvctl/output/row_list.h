@@ -1,5 +1,5 @@
-#ifndef TOOLS_KVCTL_OUTPUT_ROWS_H_
-#define TOOLS_KVCTL_OUTPUT_ROWS_H_
+#ifndef TOOLS_KVCTL_OUTPUT_ROW_LIST_H_
+#define TOOLS_KVCTL_OUTPUT_ROW_LIST_H_
 
 #include <optional>
 #include <string>
@@ -26,9 +26,9 @@ inline RowField TableOnly(std::string column, std::string cell) {
 
 // Builds a table and a JSON array from one description of each row. Cells have the order of the
 // columns, and JSON members that of the fields.
-class Rows {
+class RowList {
  public:
-  explicit Rows(std::vector<std::string> columns) : table_(std::move(columns)) {}
+  explicit RowList(std::vector<std::string> columns) : table_(std::move(columns)) {}
 
   // Each column must have a field.
   void Add(const std::vector<RowField>& fields, Table::Mark mark = Table::Mark::kNone);
@@ -43,4 +43,4 @@ class Rows {
 
 }  // namespace quorate::kvctl
 
-#endif  // TOOLS_KVCTL_OUTPUT_ROWS_H_
+#endif  // TOOLS_KVCTL_OUTPUT_ROW_LIST_H_

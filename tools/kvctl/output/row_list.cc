@@ -1,4 +1,4 @@
-#include "tools/kvctl/output/rows.h"
+#include "tools/kvctl/output/row_list.h"
 
 #include <algorithm>
 
@@ -16,7 +16,7 @@ std::string DefaultCell(const Json& value) {
 
 }  // namespace
 
-void Rows::Add(const std::vector<RowField>& fields, Table::Mark mark) {
+void RowList::Add(const std::vector<RowField>& fields, Table::Mark mark) {
   std::vector<std::string> cells;
   for (const std::string& column : table_.columns()) {
     const auto field = std::ranges::find_if(fields, [&column](const RowField& each) {

@@ -1,12 +1,12 @@
-#include "tools/kvctl/output/rows.h"
+#include "tools/kvctl/output/row_list.h"
 
 #include "gtest/gtest.h"
 
 namespace quorate::kvctl {
 namespace {
 
-TEST(RowsTest, OneDescriptionGivesTableAndJson) {
-  Rows rows({"size", "keyspace", "exact", "leader", "keys", "note"});
+TEST(RowListTest, OneDescriptionGivesTableAndJson) {
+  RowList rows({"size", "keyspace", "exact", "leader", "keys", "note"});
   rows.Add({{"name", "a", "keyspace"},
             {"bytes", 2048, "size", "2 KiB"},
             {"exact", true},
@@ -19,8 +19,8 @@ TEST(RowsTest, OneDescriptionGivesTableAndJson) {
             R"([{"name":"a","bytes":2048,"exact":true,"leader":null,"keys":7,"nodes":[1,2]}])");
 }
 
-TEST(RowsTest, NoRowsGiveAHeadAndAnEmptyArray) {
-  const Rows rows({"node", "zone"});
+TEST(RowListTest, NoRowsGiveAHeadAndAnEmptyArray) {
+  const RowList rows({"node", "zone"});
   EXPECT_EQ(rows.table().Tabbed(/*head=*/true), "node\tzone\n");
   EXPECT_EQ(rows.json().dump(), "[]");
 }
