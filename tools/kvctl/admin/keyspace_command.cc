@@ -84,10 +84,11 @@ void PrintChange(Context& context, const client::KeyspaceInfo& keyspace,
   for (const std::string& text : explained.lost) {
     table.Add({keyspace.name, "lost", text});
   }
+  const char* const complete = context.is_for_people() ? "complete" : "through";
   table.Add({keyspace.name, "state",
              keyspace.change ? WaitingText(keyspace)
              : to_resize > 0 ? Counted(to_resize, "partition") + " left to change"
-                             : "complete"});
+                             : complete});
   Json json = {{"name", keyspace.name},
                {"changed", changed},
                {"gained", explained.gained},

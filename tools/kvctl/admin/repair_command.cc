@@ -80,7 +80,12 @@ std::string Ago(const client::RepairProgress& progress) {
       "{} s ago", std::chrono::duration_cast<std::chrono::seconds>(*progress.equal_since).count());
 }
 
-std::vector<RowField> ComparisonRow(uint64_t node, const client::RepairProgress& progress) {
+std::string RepairedColumn(const Context& context) {
+  return context.is_for_people() ? "keys repaired" : "keys mended";
+}
+
+std::vector<RowField> ComparisonRow(const Context& context, uint64_t node,
+                                    const client::RepairProgress& progress) {
   return {{"keyspace", progress.keyspace},
           {"partition", progress.partition},
           {"node", node},
@@ -90,7 +95,7 @@ std::vector<RowField> ComparisonRow(uint64_t node, const client::RepairProgress&
           {"equal_since_ms", progress.equal_since ? Json(progress.equal_since->count()) : Json(),
            "last equal", Ago(progress)},
           {"percent", progress.percent},
-          {"keys_mended", progress.keys_mended, "keys repaired"},
+          {"keys_mended", progress.keys_mended, RepairedColumn(context)},
           {"bytes", progress.bytes},
           {"failure", progress.failure},
           TableOnly("nodes", fmt::format("{} with {}", node, progress.peer_node)),
@@ -108,9 +113,10 @@ void PrintAnswers(Context& context, const Answers& answers) {
     return std::tie(a.second->keyspace, a.second->partition, a.first, a.second->peer_node) <
            std::tie(b.second->keyspace, b.second->partition, b.first, b.second->peer_node);
   });
-  RowList rows({"keyspace", "partition", "nodes", "state", "last equal", "keys repaired", "bytes"});
+  RowList rows(
+      {"keyspace", "partition", "nodes", "state", "last equal", RepairedColumn(context), "bytes"});
   for (const auto& [node, progress] : all) {
-    rows.Add(ComparisonRow(node, *progress));
+    rows.Add(ComparisonRow(context, node, *progress));
   }
   context.PrintRows(rows, "comparisons");
 }
@@ -185,10 +191,10 @@ absl::Status RunRepairRun(Context& context, client::Client* client, const Repair
   }
   // A node that restarted meanwhile counts from 0 again.
   const uint64_t repaired = sum.keys - std::min(sum.keys, repaired_before);
-  context.PrintRow({"comparisons", "still open", "keys repaired"},
+  context.PrintRow({"comparisons", "still open", RepairedColumn(context)},
                    {{"comparisons", sum.comparisons},
                     {"open", sum.open, "still open"},
-                    {"keys_mended", repaired, "keys repaired"}});
+                    {"keys_mended", repaired, RepairedColumn(context)}});
   return absl::OkStatus();
 }
 

@@ -100,9 +100,12 @@ void PrintCopy(Context& context, const Repartition& asked,
     table.Add({name, "lost", text});
   }
   if (copies && copy.from().replication() < copy.to().replication()) {
-    table.Add({name, "warning", "older libraries may apply a write twice at the cutover"});
-    // JSON lists it among the guarantees that are lost.
     explained.lost.emplace_back("older libraries never apply a write twice at the cutover");
+    if (context.is_for_people()) {
+      table.Add({name, "warning", "older libraries may apply a write twice at the cutover"});
+    } else {
+      table.Add({name, "lost", explained.lost.back()});
+    }
   }
   if (copies) {
     table.Add({name, "copy",
@@ -110,11 +113,12 @@ void PrintCopy(Context& context, const Repartition& asked,
                            BytesText(response.bytes_to_copy()),
                            BytesText(response.disk_bytes_needed()))});
   }
+  const char* const complete = context.is_for_people() ? "complete" : "through";
   table.Add({name, "state",
              asked.request.cancel() && !response.changed() ? "no copy is under way"
              : asked.dry_run                               ? "unchanged (dry run)"
              : asked.request.cancel()                      ? "cancelled"
-             : is_complete                                 ? "complete"
+             : is_complete                                 ? complete
                            : "copying; kvctl tasks shows the progress"});
   context.Print(table, {{"name", name},
                         {"changed", response.changed() && !asked.dry_run},

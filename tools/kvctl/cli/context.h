@@ -57,6 +57,8 @@ class Context {
   void PrintRow(std::vector<std::string> columns, const std::vector<RowField>& fields);
   // Formats a size with its unit for people, and as a number for programs.
   [[nodiscard]] std::string SizeCell(uint64_t bytes) const;
+  // Only such output may change its words. Programs read all other formats.
+  [[nodiscard]] bool is_for_people() const { return format() == Format::kTable; }
   // All of --output csv goes through this, so that no spreadsheet runs a user's text.
   void PrintCsv(Table table, bool head);
   // On a terminal, Write escapes control characters. WriteRaw is for colours and cursor movements.
