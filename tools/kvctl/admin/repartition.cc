@@ -132,14 +132,13 @@ void PrintCopy(Context& context, const Repartition& asked,
 }  // namespace
 
 absl::Status AwaitAnyCopy(Context& context, client::Client* client, const std::string& name) {
-  int reads = 0;
+  int stale_reads = 0;
   kv::v1::Keyspace keyspace;
   // The first look must reach the cluster, so that wrong endpoints are not waited for.
   const auto failed = [&](const client::Result& call) {
-    return reads == 1 ? WaitState::Ended(context.Check(call)) : WaitState::Unseen(call);
+    return stale_reads == 0 ? WaitState::Ended(context.Check(call)) : WaitState::Unseen(call);
   };
   const auto look = [&] {
-    ++reads;
     const auto state = StateOfKeyspace(context, client, name);
     const auto& keyspaces = state.response.keyspaces();
     const auto found = std::ranges::find(keyspaces, name, &kv::v1::Keyspace::name);
@@ -159,7 +158,7 @@ absl::Status AwaitAnyCopy(Context& context, client::Client* client, const std::s
     if (ReasonOf(newest.status) != kv::v1::REASON_STALE_EPOCH) {
       return failed(newest);
     }
-    return reads >= kStaleReadsMax
+    return ++stale_reads >= kStaleReadsMax
                ? WaitState::Ended(context.Check(newest))
                : WaitState::Pending(
                      [&name] { return name + ": the node that answers has an old cluster state"; });

@@ -299,7 +299,9 @@ absl::Status Demo::RunSteps() {
 }
 
 absl::Status RunDemo(Context& context, const DemoFlags& flags) {
-  return Demo(context, flags).RunSteps();
+  // Report first: a pending signal may end the process once the demo is destroyed.
+  Demo demo(context, flags);
+  return ExitWith(context.Report(demo.RunSteps()));
 }
 
 }  // namespace
