@@ -163,9 +163,9 @@ Coroutine<kv::v1::RecordPage> Backups::Serve(SharedView view, kv::v1::ReadRecord
   if (keyspace.ok() && request.generation() != (*keyspace)->generation()) {
     co_return request.generation() > (*keyspace)->generation()
         ? NotKnownYet(request.keyspace())
-        : MakeError(kv::v1::REASON_CHANGES_GONE, kv::v1::OUTCOME_NOT_DONE,
-                    fmt::format("{} has got new partitions, so it must be read again",
-                                request.keyspace()));
+        : MakeError(
+              kv::v1::REASON_CHANGES_GONE, kv::v1::OUTCOME_NOT_DONE,
+              fmt::format("{} was repartitioned, so it must be read again", request.keyspace()));
   }
   const auto place =
       keyspace.ok() ? PartitionOfJob(**keyspace, request.partition()) : keyspace.status();

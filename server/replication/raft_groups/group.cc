@@ -131,7 +131,7 @@ void Group::Tick(MonotonicTime now) {
   if (led && !IsLeader()) {
     leadership_.ReportStepDown(spec_, node_.DiskLagsBehind()
                                           ? "its disk is slower than its followers' disks"
-                                          : "it cannot reach a majority");
+                                          : "it does not hear from a majority");
   }
   if (++ticks_ % kTicksBetweenClaims == 0) {
     leadership_.ClaimAgain(&node_, now);

@@ -68,7 +68,7 @@ void RequestExchange::Ask(NodeId node_id, ForwardedRequest request, MonotonicTim
   const Duration left = deadline - parts_.clock->Now();
   if (left <= Duration::zero()) {
     done(MakeError(kv::v1::REASON_DEADLINE, kv::v1::OUTCOME_NOT_DONE,
-                   "the deadline passed before the request could be forwarded"));
+                   "the deadline passed before a node was found that serves the request"));
     return;
   }
   if (rpc_.IsLocal(node_id)) {

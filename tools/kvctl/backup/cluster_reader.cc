@@ -80,9 +80,9 @@ absl::Status ClusterReader::Reconcile(Additions additions) {
         std::ranges::find(keyspaces, keyspace.keyspace_id(), &SavedKeyspace::keyspace_id);
     if (known != keyspaces.end() && known->generation() != keyspace.generation()) {
       status.Update(Tolerate(
-          &*known, MakeError(kv::v1::REASON_CHANGES_GONE, kv::v1::OUTCOME_NOT_DONE,
-                             fmt::format("{} has got new partitions, so it must be read again",
-                                         known->name()))));
+          &*known,
+          MakeError(kv::v1::REASON_CHANGES_GONE, kv::v1::OUTCOME_NOT_DONE,
+                    fmt::format("{} was repartitioned, so it must be read again", known->name()))));
     } else if (known != keyspaces.end()) {
       *known->mutable_policy() = PolicyToSave(keyspace);
     } else if (additions == Additions::kNow && Selects(*state_, keyspace.name())) {

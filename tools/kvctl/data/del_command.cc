@@ -48,7 +48,7 @@ absl::Status RunDeletePrefix(Context& context, const DataFlags& flags) {
   // An empty prefix usually comes from an unset shell variable.
   if (scanner.range().prefix.empty()) {
     return UsageError(
-        "--prefix is empty, which would be all keys; kvctl keyspace drop removes those");
+        "--prefix is empty, which matches all keys; to delete them, use kvctl keyspace drop");
   }
   uint64_t count = 0;
   RETURN_IF_ERROR(scanner.Count(&count));
