@@ -37,7 +37,7 @@ class ReplyOnce {
     }
   }
 
-  void operator()(absl::StatusOr<Response> response) {
+  void operator()(absl::StatusOr<Response>&& response) {
     QUORATE_CHECK(target_ != nullptr);  // a second reply
     std::exchange(target_, nullptr)->OnReply(std::move(response));
   }
@@ -64,8 +64,10 @@ struct RequestArrival {
 template <class Request, class Response = ResponseOf<Request>>
 class IncomingRequest : public std::enable_shared_from_this<IncomingRequest<Request, Response>> {
  public:
-  IncomingRequest(RequestEntry* entry, const EntryMethod& method, Request request = {})
-      : entry_(entry), method_(method), request_(std::move(request)) {}
+  // `request` is the request to move or copy in, if the front has it already.
+  template <class... Given>
+  IncomingRequest(RequestEntry* entry, const EntryMethod& method, Given&&... request)
+      : entry_(entry), method_(method), request_(std::forward<Given>(request)...) {}
 
   [[nodiscard]] Request& request() { return request_; }
   // The memory reserved for the request and its response. Keep it until the response is sent.
@@ -110,8 +112,10 @@ class IncomingRequest : public std::enable_shared_from_this<IncomingRequest<Requ
  protected:
   ~IncomingRequest() = default;
 
+  [[nodiscard]] RequestKind kind() const { return method_.kind; }
+
   // Sends the response. It runs on any thread, possibly inside Enter, and must not block.
-  virtual void Respond(absl::StatusOr<Response> response) = 0;
+  virtual void Respond(absl::StatusOr<Response>&& response) = 0;
   // A front that cannot outlive the service overrides this to do nothing.
   virtual void OnDropped() { OnReply(NodeStoppingError(/*maybe_done=*/method_.writes)); }
   // Returns the keyspace that the request's memory is charged to.
@@ -121,7 +125,7 @@ class IncomingRequest : public std::enable_shared_from_this<IncomingRequest<Requ
   using OwnReply = ReplyOnce<IncomingRequest, Response>;
   friend OwnReply;
 
-  void OnReply(absl::StatusOr<Response> response) {
+  void OnReply(absl::StatusOr<Response>&& response) {
     if (response.ok() && ticket_ && !method_.front_charges_response) {
       if constexpr (!std::is_same_v<Response, kv::v1::ScanResponse>) {
         ticket_->Answered(response->ByteSizeLong());

@@ -16,7 +16,7 @@ using kv::v1::PutRequest;
 template <class Request>
 struct RecordedRequest final : IncomingRequest<Request> {
   using IncomingRequest<Request>::IncomingRequest;
-  void Respond(absl::StatusOr<ResponseOf<Request>> response) override {
+  void Respond(absl::StatusOr<ResponseOf<Request>>&& response) override {
     responses.push_back(response.status());
   }
 

@@ -47,7 +47,7 @@ class OpenWatch::FirstMessage final : public IncomingRequest<kv::v1::WatchReques
   Reply<kv::v1::WatchResponse> reply;
 
  private:
-  void Respond(absl::StatusOr<kv::v1::WatchResponse> message) override {
+  void Respond(absl::StatusOr<kv::v1::WatchResponse>&& message) override {
     reply(std::move(message));
   }
 };

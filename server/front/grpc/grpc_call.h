@@ -77,7 +77,7 @@ class GrpcUnaryCall final : public GrpcIncomingCall,
     Release();
   }
 
-  void Respond(absl::StatusOr<Response> response) override {
+  void Respond(absl::StatusOr<Response>&& response) override {
     environment_.writes->Begin(this);
     if (response.ok()) {
       stream_.Finish(*response, grpc::Status::OK, this);

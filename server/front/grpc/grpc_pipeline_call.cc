@@ -69,7 +69,7 @@ class GrpcPipelineCall::Operation final : public IncomingRequest<Request> {
         id_(id) {}
 
  private:
-  void Respond(absl::StatusOr<Response> response) override {
+  void Respond(absl::StatusOr<Response>&& response) override {
     kv::v1::PipelineAnswer message;
     message.set_id(id_);
     if (response.ok()) {

@@ -43,7 +43,7 @@ class GrpcScanCall::Page final : public IncomingRequest<kv::v1::ScanRequest> {
   ~Page() { work_->End(); }
 
  private:
-  void Respond(absl::StatusOr<kv::v1::ScanResponse> page) override {
+  void Respond(absl::StatusOr<kv::v1::ScanResponse>&& page) override {
     call_->ticket_.emplace(*std::move(ticket()));
     call_->Send(page);
   }

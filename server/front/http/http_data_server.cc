@@ -99,7 +99,7 @@ class ServiceCall final : public IncomingRequest<Request> {
     return method;
   }
 
-  void Respond(absl::StatusOr<Response> response) override {
+  void Respond(absl::StatusOr<Response>&& response) override {
     MutexLock lock(&mutex_);
     answer_ = std::move(response);
     ended_ = true;
@@ -314,13 +314,9 @@ class DataCall {
       return absl::OkStatus();
     }
     port_->scans.fetch_sub(1);
-    kv::v1::ErrorDetail detail;
-    detail.set_reason(kv::v1::REASON_QUEUE_FULL);
-    detail.set_outcome(kv::v1::OUTCOME_NOT_DONE);
-    detail.set_retry_delay_ms(kScanRetryDelayMs);
-    return MakeError(
-        detail, fmt::format("the node is at its limit of {} HTTP scans; wait {} ms and try again",
-                            port_->scans_max, kScanRetryDelayMs));
+    return RefusalToRetry(
+        kv::v1::REASON_QUEUE_FULL, kScanRetryDelayMs,
+        fmt::format("the node is at its limit of {} HTTP scans", port_->scans_max));
   }
 
   absl::StatusOr<HttpPiece> NextPage() {

@@ -222,7 +222,7 @@ class RequestExchange::Incoming final
     : public IncomingRequest<ForwardedRequest, ForwardedResponse> {
  public:
   Incoming(RequestExchange* exchange, NodeId sender, const EntryMethod& method,
-           ForwardedRequest request)
+           ForwardedRequest&& request)
       : IncomingRequest(exchange->parts_.entry, method, std::move(request)),
         exchange_(exchange),
         sender_(sender) {}
@@ -230,9 +230,9 @@ class RequestExchange::Incoming final
  private:
   std::string_view Keyspace() override { return KeyspaceOfForwarded(request()); }
   void OnDropped() override {}  // the sender notices that this node has stopped
-  void Respond(absl::StatusOr<ForwardedResponse> response) override {
+  void Respond(absl::StatusOr<ForwardedResponse>&& response) override {
     // Many small reads may arrive together and return more data than the queue holds.
-    if (response.ok() && !Writes(request())) {
+    if (response.ok() && kind() == RequestKind::kRead) {
       if (absl::Status full = exchange_->CheckQueueTo(sender_); !full.ok()) {
         response = std::move(full);
       }

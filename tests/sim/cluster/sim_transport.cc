@@ -60,7 +60,7 @@ class SimTransport::Incoming final : public IncomingRequest<Request> {
 
  private:
   void OnDropped() override {}  // the process has crashed
-  void Respond(absl::StatusOr<Response> result) override {
+  void Respond(absl::StatusOr<Response>&& result) override {
     const size_t bytes = result.ok() ? result->ByteSizeLong() : 0;
     transport_->refused_as_full_ += ReasonOf(result.status()) == kv::v1::REASON_QUEUE_FULL ? 1 : 0;
     if (bytes > MessageBytesMax()) {

@@ -165,7 +165,7 @@ void Context::PrintRow(std::vector<std::string> columns, const std::vector<RowFi
 }
 
 std::string Context::SizeCell(uint64_t bytes) const {
-  return format() == Format::kTable ? BytesText(bytes) : fmt::to_string(bytes);
+  return is_for_people() ? BytesText(bytes) : fmt::to_string(bytes);
 }
 
 void Context::PrintCsv(Table table, bool head) {
