@@ -36,6 +36,13 @@ function(quorate_without_assertions target)
   endif()
 endfunction()
 
+# For large targets in which tests spend little time. Optimising instrumented code is most of a sanitizer's build.
+function(quorate_unoptimised_under_sanitizers target)
+  if(QUORATE_SANITIZE)
+    target_compile_options(${target} PRIVATE -O0)
+  endif()
+endfunction()
+
 # A misspelt keyword must not pass in silence.
 function(quorate_refuse_unknown name)
   if(ARGN)

@@ -37,6 +37,7 @@ endif()
 quorate_library(quorate_node_options SOURCES options/kvd_options.cc options/config_keys.cc options/option_table.cc
           options/option_values.cc
   DEPENDS quorate_runtime absl::statusor fmt::fmt)
+quorate_unoptimised_under_sanitizers(quorate_node_options)
 quorate_test(node_options_test ONE_THREAD SOURCES options/connection_limits_test.cc options/kvd_options_test.cc
           options/node_size_test.cc
   DEPENDS quorate_node_options

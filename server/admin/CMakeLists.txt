@@ -4,6 +4,7 @@ quorate_library(quorate_admin
           admin_tasks.cc explain_partition.cc last_copies.cc open_tasks.cc
           replica_sizer.cc state_answer.cc task_monitor.cc task_history.cc balance_status.cc what_if.cc
   DEPENDS quorate_guard quorate_maintenance quorate_copies quorate_transactions)
+quorate_unoptimised_under_sanitizers(quorate_admin)
 
 quorate_test(admin_test ONE_THREAD SOURCES admin_change_test.cc explain_partition_test.cc
           last_copies_test.cc open_tasks_test.cc state_answer_test.cc

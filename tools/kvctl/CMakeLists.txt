@@ -47,6 +47,7 @@ quorate_library(quorate_kvctl
           PkgConfig::LIBEDIT PkgConfig::UNPACKERS BZip2::BZip2 absl::flat_hash_map absl::strings fmt::fmt
           quorate_proto_manifest PkgConfig::TINYXML2 OpenSSL::Crypto absl::cord absl::time ${CMAKE_DL_LIBS}
           quorate_console_page PkgConfig::HTTPLIB)
+quorate_unoptimised_under_sanitizers(quorate_kvctl)
 # libcurl is loaded at run time; see backup/s3/libcurl.h.
 target_include_directories(quorate_kvctl SYSTEM PRIVATE ${CURL_INCLUDE_DIRS})
 target_compile_definitions(quorate_kvctl PRIVATE QUORATE_VERSION="${PROJECT_VERSION}")

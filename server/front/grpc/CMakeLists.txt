@@ -4,6 +4,7 @@ quorate_library(quorate_service_grpc
           grpc_incoming_call.cc grpc_server.cc grpc_watch_call.cc
   DEPENDS quorate_front quorate_tls_port quorate_proto_kv_service quorate_proto_health
           quorate_known_fields quorate_proto_reflection quorate_errors absl::statusor)
+quorate_unoptimised_under_sanitizers(quorate_service_grpc)
 quorate_test(grpc_server_test LABELS integration SOURCES grpc_server_test.cc
   DEPENDS quorate_service_grpc)
 quorate_test(grpc_pipeline_call_test LABELS integration SOURCES grpc_pipeline_call_test.cc

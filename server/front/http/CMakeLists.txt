@@ -17,6 +17,7 @@ quorate_library(quorate_service_http
   SOURCES http_connection.cc http_connections.cc http_data_server.cc http_exchange.cc
           http_ready_check.cc http_server.cc http_watch_call.cc
   DEPENDS quorate_http_translation quorate_front quorate_runtime_grpc quorate_tls_node PkgConfig::HTTPLIB)
+quorate_unoptimised_under_sanitizers(quorate_service_http)
 # A unit test in spite of its sockets, so that the sanitizers see these threads.
 quorate_test(http_data_server_test SOURCES http_data_server_test.cc http_watch_call_test.cc
   DEPENDS quorate_service_http)
