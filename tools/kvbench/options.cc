@@ -35,7 +35,7 @@ std::chrono::nanoseconds ToDuration(double seconds) {
 void AddCommon(CLI::App* app, Options* options) {
   app->add_option("--target", options->target, "the kind of server to measure")
       ->transform(CLI::Transformer(kTargets))
-      ->option_text("quorate|echo|etcd")
+      ->option_text("quorate|echo|etcd REQUIRED")
       ->required();
   app->add_option("--endpoints", options->endpoints, "host:port of the servers")
       ->delimiter(',')

@@ -274,7 +274,7 @@ void GrpcServerImpl::AddCollectors() {
       return std::vector<Sample>{{.label_values = {}, .value = static_cast<double>(value())}};
     }));
   };
-  add("quorate_connections", "Open client connections.", "gauge",
+  add("quorate_connections", "Open connections to the gRPC port.", "gauge",
       [this] { return port_->acceptor().connections(); });
   add("quorate_connections_refused_total", "Connections closed because there were too many.",
       "counter", [this] { return port_->acceptor().refused(); });
