@@ -179,8 +179,8 @@ void RepairScheduler::RecordSweep(const SweepStart& start, const RepairSweep::Re
                                   Pair* pair) {
   pair->total.keys += result.keys;
   pair->total.bytes += result.bytes;
-  // A policy change may have requested a sweep since this one began.
-  const bool asked_since = pair->policy_epoch != start.policy_epoch;
+  // An operator or a policy change may have requested a sweep since this one began.
+  const bool asked_since = pair->urgent || pair->policy_epoch != start.policy_epoch;
   // If the placement changed meanwhile, other owners than these two may have answered.
   const ClusterView::Group group = parts_.view->Get()->group(pair->partition.group);
   const bool valid = pair->status.ok() && group.placement != nullptr &&
@@ -194,8 +194,10 @@ void RepairScheduler::RecordSweep(const SweepStart& start, const RepairSweep::Re
   pair->next_sweep = clock_->Now() + (asked_since    ? Duration(0)
                                       : pair->forced ? options_.retry_interval
                                                      : options_.interval);
-  if (result.equal) {
+  if (made_equal && !asked_since) {
     pair->equal_since = clock_->Now();
+  }
+  if (result.equal) {
     // A part counts as equal from its first match, so later writes to it were not compared.
     pair->equal_at = *pair->tracked_from;
   }

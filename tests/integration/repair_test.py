@@ -1,6 +1,7 @@
 """A node misses writes of a quorum keyspace; afterwards all owners hold the same, though nobody reads."""
 
 import json
+import threading
 import unittest
 
 from cluster import DONE, PATIENCE_S, REFUSED, ClusterTest, main, wait_until
@@ -33,7 +34,8 @@ class RepairTest(ClusterTest):
         self.write("before")
         self.cluster.nodes[2].kill()
         self.write("after")
-        self.assertIn(f"node {self.cluster.nodes[2].address}: ", self.cluster.kvctl("repair", "status", "t").errors)
+        self.assertIn(f"node {self.cluster.nodes[2].address}: ",
+                      self.cluster.kvctl("repair", "status", "t", timeout=20).errors)
         self.cluster.nodes[2].start()
         self.cluster.nodes[2].wait_ready()
         result = self.cluster.kvctl_again("repair", "run", "t", "--wait", timeout=PATIENCE_S)
@@ -49,6 +51,24 @@ class RepairTest(ClusterTest):
         for form in ("table", "csv", "plain", "jsonl", "raw"):
             for verb in ("run", "status"):
                 self.assert_code(DONE, self.cluster.kvctl("repair", verb, "t", output=form))
+
+    def test_wait_ends_while_writes_go_on(self):
+        ended = threading.Event()
+
+        def keep_writing():
+            while not ended.wait(0.1):
+                self.write("again")
+
+        writer = threading.Thread(target=keep_writing)
+        writer.start()
+        try:
+            result = self.cluster.kvctl_again("repair", "run", "t", "--wait", timeout=PATIENCE_S)
+            self.assertTrue(writer.is_alive())
+        finally:
+            ended.set()
+            writer.join()
+        self.assert_code(DONE, result)
+        self.assertEqual(result.json()["open"], 0)
 
     def test_raft_keyspaces_are_refused_with_what_helps(self):
         self.cluster.create_keyspace("r")

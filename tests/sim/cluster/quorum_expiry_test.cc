@@ -212,7 +212,8 @@ TEST_F(QuorumExpiryTest, merkle_treats_expired_as_tombstone) {
     });
     for (const client::RepairProgress& progress : status.progress) {
       const bool with_it = owner == owners_[0] || progress.peer_node == IdOn(owners_[0]);
-      equal += with_it && progress.equal_since.value_or(hours(1)) < seconds(10) ? 1 : 0;
+      equal +=
+          with_it && !progress.due && progress.equal_since.value_or(hours(1)) < seconds(10) ? 1 : 0;
     }
   }
   EXPECT_GE(equal, 2u);

@@ -128,12 +128,15 @@ struct Sum {
   std::string failure;  // of one of them
 };
 
-Sum SumOf(const Answers& answers) {
+// A comparison whose owners were equal within `recent` is complete, although each later write
+// makes it due again.
+Sum SumOf(const Answers& answers, std::chrono::nanoseconds recent = {}) {
   Sum sum;
   for (const client::RepairStatusResult& status : answers.statuses) {
     for (const client::RepairProgress& progress : status.progress) {
       ++sum.comparisons;
-      sum.open += progress.due || progress.running ? 1 : 0;
+      const bool was_equal = progress.equal_since && *progress.equal_since < recent;
+      sum.open += (progress.due || progress.running) && !was_equal ? 1 : 0;
       sum.keys += progress.keys_mended;
       sum.failure = sum.failure.empty() ? progress.failure : sum.failure;
     }
@@ -157,12 +160,14 @@ absl::Status AwaitRepair(Context& context, client::Client* client, const std::st
                          sum->failure.empty() ? "" : "; one is tried again: " + sum->failure);
     });
   };
+  const auto begun = std::chrono::steady_clock::now();
   const auto look = [&] {
+    const auto waited = std::chrono::steady_clock::now() - begun;
     const Answers answers = AskAllNodes(context, client, keyspace);
     if (!answers.failure.ok()) {
       return WaitState::Unseen(answers.failure);
     }
-    *sum = SumOf(answers);
+    *sum = SumOf(answers, waited);
     return known();
   };
   return WaitUntilEnded(context, known(), look, kRepairPollInterval);
@@ -205,7 +210,7 @@ void AddRepairCommand(Command& root) {
   Command& repair = root.Add("repair", "Compare and repair the replicas of a quorum keyspace");
   Command& run = repair.Add("run", "Start a repair now", RunRepairRun, flags);
   run.Argument("[KEYSPACE]", &flags.keyspace, "default: all quorum keyspaces");
-  run.Flag("--wait", &flags.wait, "wait until all replicas are equal");
+  run.Flag("--wait", &flags.wait, "wait until all replicas have all earlier writes");
   run.examples = {
       {"kvctl repair run carts --wait", "bring all replicas up to date after an outage"}};
 
