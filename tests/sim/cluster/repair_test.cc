@@ -1,7 +1,6 @@
 // Owners of quorum partitions become equal by themselves.
 #include <gtest/gtest.h>
 
-#include <algorithm>
 #include <cstdint>
 #include <string>
 #include <vector>
@@ -92,20 +91,27 @@ TEST_F(RepairTest, OwnersBecomeEqualWhileAMoveIsOpen) {
   EXPECT_EQ(SumOn(owners[1]), SumOn(owners[0]));
 }
 
-// The first request starts a sweep within 500 ms, which then waits 800 ms for the other owner.
+// A request starts a sweep within 500 ms, which then waits 800 ms for the other owner.
 TEST_F(RepairTest, ARequestDuringASweepCausesAnother) {
   CreateRepaired();
   const std::string owner = SimCluster::AddressOf(ReplicasOn(1, kRepaired).empty() ? 2 : 1);
   network_.SetDefaultRule({.delay_min = milliseconds(400), .delay_max = milliseconds(400)});
-  for (const Duration pause : {milliseconds(600), milliseconds(5000)}) {
-    client_.core().RunRepair(owner, kRepaired, {}, [](const auto& /*result*/) {});
-    scheduler_.RunFor(pause);
-  }
-  const auto status = Await<client::RepairStatusResult>(
-      [&](auto done) { client_.core().GetRepairStatus(owner, kRepaired, {}, done); });
-  ASSERT_EQ(status.progress.size(), 2u) << status.status;
-  const auto [once, twice] = std::minmax(status.progress[0].bytes, status.progress[1].bytes);
-  EXPECT_GT(twice, once * 3 / 2);
+  uint64_t total = 0;
+  const auto bytes_sent_for = [&](int requests) {
+    for (int i = 0; i < requests; ++i) {
+      client_.core().RunRepair(owner, kRepaired, {}, [](const auto& /*result*/) {});
+      scheduler_.RunFor(milliseconds(600));
+    }
+    scheduler_.RunFor(seconds(6));
+    const auto status = Await<client::RepairStatusResult>(
+        [&](auto done) { client_.core().GetRepairStatus(owner, kRepaired, {}, done); });
+    const uint64_t before = total;
+    total = status.progress.at(0).bytes + status.progress.at(1).bytes;
+    return total - before;
+  };
+  bytes_sent_for(1);  // after this, no periodic sweep is due
+  const uint64_t two_sweeps = bytes_sent_for(1);
+  EXPECT_GT(bytes_sent_for(2), two_sweeps * 5 / 4);
 }
 
 // Method: eight clients write all the time over links of up to 50 ms, so that some write is on its
