@@ -128,6 +128,12 @@ void LimitClientPort(const KvdOptions& options, const ConnectionLimits& connecti
                          {"network_bytes_max", port->network_bytes_max},
                          {"connections_max", port->connections_max},
                          {"peer_connections_max", connections.peers}});
+  if (memory != 0 && memory < (size_t{256} << 20)) {
+    LogWarning("kvd/memory_limit_too_low",
+               {{"what",
+                 "below 256 MiB the node's own buffers can reach the limit, and it then refuses "
+                 "all writes: raise --memory-limit-bytes"}});
+  }
 }
 
 // Prints to standard error, even if the log goes to a file.

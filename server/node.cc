@@ -135,7 +135,8 @@ void Node::ComposeReplicas() {
   parts.readiness = std::make_unique<Readiness>(Readiness::Parts{.clock = runtime_.clock,
                                                                  .host = parts.host.get(),
                                                                  .view = &parts.view,
-                                                                 .meta = parts.meta_client.get()});
+                                                                 .meta = parts.meta_client.get(),
+                                                                 .routes = parts.routes.get()});
 }
 
 void Node::ComposeKeyValue() {

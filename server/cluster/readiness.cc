@@ -7,6 +7,7 @@
 #include "fmt/format.h"
 #include "proto/keyspace_settings.h"
 #include "server/cluster/meta_client.h"
+#include "server/cluster/peers/peer_routes.h"
 #include "server/cluster/state/replica_specs.h"
 
 namespace quorate {
@@ -108,7 +109,11 @@ std::optional<NodeReadiness::Cause> Readiness::LostContact() const {
         leaderless += replica.leader_node.IsZero() ? 1 : 0;
       }
     }
-    if (2 * leaderless <= sound) {
+    const bool has_leaders = 2 * leaderless <= sound;
+    // A node without replicas would otherwise stay ready while all that it forwards times out.
+    is_only_unheard_ = has_leaders && view != nullptr && parts_.routes != nullptr &&
+                       parts_.routes->IsUnheard(view->self());
+    if (has_leaders && !is_only_unheard_) {
       leaderless_since_.reset();
     } else if (!leaderless_since_) {
       leaderless_since_ = now;
@@ -117,6 +122,11 @@ std::optional<NodeReadiness::Cause> Readiness::LostContact() const {
   // Until every replica has had a leader, WaitingFor reports the problem.
   if (!led_once_ || !leaderless_since_ || now - *leaderless_since_ < kContactLostAfter) {
     return std::nullopt;
+  }
+  if (is_only_unheard_) {
+    return Cause{
+        .what = "no other node hears this one: it has lost contact with its cluster",
+        .fix = "see peer_messenger/dropped in their logs, or fix the network to their peer ports"};
   }
   return Cause{.what = fmt::format("most replicas here have had no leader for {} s or more: the "
                                    "node has lost contact with its cluster",

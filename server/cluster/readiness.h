@@ -12,12 +12,14 @@
 namespace quorate {
 
 class MetaClient;
+class PeerRoutes;
 
 // Decides whether the node is ready, and explains why not. A ready node is a member with the
 // cluster's state and a healthy store, is not stopping, has seen a leader for each replica since it
 // started, and has not lost contact with the cluster. The leader condition is latched: later
 // elections and new keyspaces do not make the node unready, and their requests fail with NO_LEADER.
-// Contact is lost when most replicas have had no leader for kContactLostAfter. Thread-safe.
+// Contact is lost when most replicas have had no leader, or no peer has heard the node, for
+// kContactLostAfter. Thread-safe.
 class Readiness {
  public:
   // About ten elections. A node that still has no leaders by then cannot reach a majority.
@@ -30,7 +32,8 @@ class Readiness {
     const Clock* clock;
     const ReplicaHost* host;
     const PublishedView* view;
-    const MetaClient* meta = nullptr;  // if null, divergence from peers is not checked
+    const MetaClient* meta = nullptr;    // if null, divergence from peers is not checked
+    const PeerRoutes* routes = nullptr;  // if null, the peers are taken to hear this node
   };
 
   explicit Readiness(const Parts& parts) : parts_(parts) {}
@@ -51,8 +54,9 @@ class Readiness {
   mutable Mutex mutex_;
   mutable bool led_once_ ABSL_GUARDED_BY(mutex_) = false;
   mutable std::optional<MonotonicTime> next_poll_ ABSL_GUARDED_BY(mutex_);
-  // When most local replicas became leaderless.
+  // When most local replicas became leaderless, or the node unheard.
   mutable std::optional<MonotonicTime> leaderless_since_ ABSL_GUARDED_BY(mutex_);
+  mutable bool is_only_unheard_ ABSL_GUARDED_BY(mutex_) = false;
 };
 
 }  // namespace quorate

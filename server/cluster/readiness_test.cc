@@ -6,6 +6,7 @@
 #include <memory>
 
 #include "common/testing/manual_loops.h"
+#include "server/cluster/peers/peer_routes.h"
 #include "server/cluster/state/cluster_view.h"
 #include "tests/fakes/fake_replica_host.h"
 
@@ -69,6 +70,22 @@ TEST_F(ReadinessTest, WaitsForEveryLeaderOnce) {
   EXPECT_TRUE(readiness_.Get().ready());
   SetLeaders(2, 0, 2);
   EXPECT_TRUE(After(seconds(60)).ready()) << "one partition without a leader says so itself";
+}
+
+TEST_F(ReadinessTest, NodeThatNoPeerHearsHasLostContact) {
+  PeerRoutes routes(&clock_, seconds(2));
+  const Readiness readiness({.clock = &clock_, .host = &host_, .view = &view_, .routes = &routes});
+  const auto while_peer_hears = [&](const std::set<NodeId>& nodes) {
+    for (int i = 0; i < 12; ++i) {
+      routes.OnHeartbeat(NodeId(1), NodeId(2), /*is_direct=*/true, nodes);
+      (void)readiness.Get();
+      clock_.RunFor(seconds(1));
+    }
+    return readiness.Get();
+  };
+  EXPECT_TRUE(while_peer_hears({}).ready()) << "older versions name nobody";
+  EXPECT_THAT(while_peer_hears({NodeId(3)}).Reason(), HasSubstr("no other node hears"));
+  EXPECT_TRUE(while_peer_hears({NodeId(1), NodeId(3)}).ready());
 }
 
 TEST_F(ReadinessTest, LosesContactWhenMostLeadersAreUnknownForLong) {

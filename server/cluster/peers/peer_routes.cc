@@ -111,6 +111,19 @@ NodeId PeerRoutes::LastingRelayTo(NodeId peer) const {
                                                                              : found->second.relay;
 }
 
+bool PeerRoutes::IsUnheard(NodeId self) const {
+  const MonotonicTime now = clock_->Now();
+  const MutexLock lock(&mutex_);
+  bool is_missed = false;
+  for (const auto& [node, peer] : peers_) {
+    if (Hears(node, self, now)) {
+      return false;
+    }
+    is_missed |= IsRecent(peer.reported, now) && !peer.hears.empty();
+  }
+  return is_missed;
+}
+
 size_t PeerRoutes::PaddingFor(NodeId self, NodeId peer) const {
   constexpr size_t kEthernetMtuBytes = 1500;
   constexpr uint64_t kEthernetEveryRounds = 8;

@@ -41,6 +41,8 @@ class PeerRoutes {
   // Returns the bytes to add to this round's heartbeat. A link with a wrong MTU passes heartbeats
   // but no data, so some fill a packet. That stalls their connection too, and from then on all do.
   [[nodiscard]] size_t PaddingFor(NodeId self, NodeId peer) const;
+  // Returns whether the peers hear each other but not this node, as after its disk was rolled back.
+  [[nodiscard]] bool IsUnheard(NodeId self) const;
 
  private:
   struct Peer {
