@@ -37,6 +37,13 @@ if(QUORATE_WITH_PROGRAMS)
   pkg_check_modules(CURL REQUIRED libcurl)
   pkg_check_modules(TINYXML2 REQUIRED IMPORTED_TARGET tinyxml2)
   find_package(BZip2 REQUIRED)
+  # For Redis scripts. Lua must be built as C++, so that its errors run destructors. The pkg-config files of
+  # the two modules would also link its C build.
+  find_library(QUORATE_LUA lua5.1-c++ REQUIRED)
+  find_library(QUORATE_LUA_CJSON lua5.1-cjson REQUIRED)
+  find_library(QUORATE_LUA_BITOP lua5.1-bitop REQUIRED)
+  find_path(QUORATE_LUA_HEADERS lua5.1/lua.hpp REQUIRED)
+  find_path(QUORATE_MSGPACK_HEADERS msgpack.hpp REQUIRED)
   # Chart.js 3, which kvctl embeds for its console.
   find_file(QUORATE_CHART_JS chart.min.js PATHS /usr/share/javascript/chart.js REQUIRED)
 endif()

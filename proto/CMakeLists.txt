@@ -3,7 +3,7 @@ quorate_proto(quorate_proto_kv PROTOS kv/v1/placement.proto kv/v1/receipt.proto
 quorate_proto(quorate_proto_kv_service GRPC PROTOS kv/v1/key_value.proto kv/v1/admin.proto
   DEPENDS quorate_proto_kv)
 quorate_proto(quorate_proto_internal PROTOS internal/v1/cluster_state.proto internal/v1/command.proto
-    internal/v1/siblings.proto internal/v1/caller.proto
+    internal/v1/siblings.proto internal/v1/caller.proto internal/v1/redis.proto
   DEPENDS quorate_proto_kv_service)
 quorate_proto(quorate_proto_health GRPC PROTOS grpc/health/v1/health.proto)
 quorate_proto(quorate_proto_reflection GRPC PROTOS grpc/reflection/v1alpha/reflection.proto)

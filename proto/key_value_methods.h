@@ -74,9 +74,7 @@ struct MethodLookup<KeyValueRequest> {
   static constexpr auto kRow = std::get<RowOf<KeyValueRequest>(kKeyValueMethods)>(kKeyValueMethods);
 };
 
-using KeyValueRpc = decltype(AnyRpcOf(kKeyValueMethods));
-
-// A watch has no single response, so it is no KeyValueRpc.
+// A watch has no single response, so it is not in the table.
 template <>
 struct MethodLookup<kv::v1::WatchRequest> {
   static constexpr Method<kv::v1::WatchRequest, kv::v1::WatchResponse> kRow{
@@ -99,9 +97,11 @@ template <class Request, class Holder>
     return holder->mutable_touch();
   } else if constexpr (std::is_same_v<Request, kv::v1::TransactRequest>) {
     return holder->mutable_transact();
-  } else {
-    static_assert(std::is_same_v<Request, kv::v1::BatchRequest>);
+  } else if constexpr (std::is_same_v<Request, kv::v1::BatchRequest>) {
     return holder->mutable_batch();
+  } else {
+    static_assert(kMethodOf<Request>.name == "Execute");
+    return holder->mutable_execute();
   }
 }
 

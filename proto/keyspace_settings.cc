@@ -12,6 +12,7 @@ namespace {
 using google::protobuf::FieldDescriptor;
 using kv::v1::KeyspacePolicy;
 using Alter = KeyspaceSetting::Alter;
+using ForRedis = KeyspaceSetting::ForRedis;
 using Syntax = KeyspaceSetting::Syntax;
 
 constexpr std::string_view kRaftIsAtomic = "raft always uses a majority and is atomic";
@@ -74,7 +75,8 @@ constexpr KeyspaceSetting kSettings[] = {
      .alter = Alter::kByOwnCall},
     {.name = "routing",
      .flag = "--routing",
-     .help = "whether a key's {hash tag} or the whole key chooses its partition",
+     .help = "whether a key's {hash tag} or the whole key chooses its partition; redis has one "
+             "partition, and serves only Redis clients",
      .default_value = kv::v1::ROUTING_TAG},
     {.name = "read",
      .flag = "--read",
@@ -118,7 +120,8 @@ constexpr KeyspaceSetting kSettings[] = {
      .max = kTtlMsMax,
      .max_text = "100 years",
      .alter = Alter::kNewValue,
-     .feature_level = 12},
+     .feature_level = 12,
+     .for_redis = ForRedis::kNever},
     {.name = "changes_ms",
      .flag = "--changes",
      .help = "how far back a watch can resume; each write is stored twice for that time",
@@ -129,7 +132,8 @@ constexpr KeyspaceSetting kSettings[] = {
      .alter = Alter::kHigherValue,
      .only = kv::v1::REPLICATION_RAFT,
      .otherwise = "owners have no common order of changes",
-     .feature_level = 13},
+     .feature_level = 13,
+     .for_redis = ForRedis::kNever},
     {.name = "split_above_bytes",
      .flag = "--split-above",
      .help = "add partitions when the average one is larger than this",
@@ -138,7 +142,34 @@ constexpr KeyspaceSetting kSettings[] = {
      .max = uint64_t{1} << 50,
      .max_text = "1024 TiB",
      .alter = Alter::kNewValue,
-     .feature_level = 20},
+     .feature_level = 20,
+     .for_redis = ForRedis::kNever},
+    {.name = "scripts",
+     .flag = "--scripts",
+     .help = "with --routing redis: on allows Lua scripts, and needs admin on *",
+     .alter = Alter::kHigherValue,
+     .feature_level = 23,
+     .for_redis = ForRedis::kOnly},
+    {.name = "evict",
+     .flag = "--evict",
+     .help = "make it a cache, which deletes the least recently or least frequently used keys",
+     .feature_level = 23},
+    {.name = "budget_bytes",
+     .flag = "--budget",
+     .help = "for a cache: the total size of keys and values, such as 10GiB",
+     .syntax = Syntax::kLargeSize,
+     .max = uint64_t{1} << 50,
+     .max_text = "1024 TiB",
+     .alter = Alter::kNewValue,
+     .feature_level = 23,
+     .only_for_caches = true},
+    {.name = "evict_only_ttl",
+     .flag = "--evict-only-ttl,!--no-evict-only-ttl",
+     .help = "for a cache: whether keys without a ttl are spared",
+     .syntax = Syntax::kSwitch,
+     .alter = Alter::kNewValue,
+     .feature_level = 23,
+     .only_for_caches = true},
 };
 
 const FieldDescriptor* FieldOf(const KeyspaceSetting& setting) {
@@ -189,6 +220,10 @@ void KeyspaceSetting::Set(uint64_t value, KeyspacePolicy* policy) const {
 }
 
 bool KeyspaceSetting::AppliesTo(const KeyspacePolicy& policy) const {
+  if (for_redis == (IsRedis(policy) ? ForRedis::kNever : ForRedis::kOnly) ||
+      (only_for_caches && !IsCache(policy))) {
+    return false;
+  }
   return only == kv::v1::REPLICATION_UNSPECIFIED ||
          (only == kv::v1::REPLICATION_QUORUM) ==
              (policy.replication() == kv::v1::REPLICATION_QUORUM);
@@ -213,6 +248,9 @@ void ClearZeroSettings(KeyspacePolicy* policy) {
 }
 
 void KeepMissingSettings(const KeyspacePolicy& current, KeyspacePolicy* policy) {
+  if (IsRedis(current) && policy->routing() == kv::v1::ROUTING_UNSPECIFIED) {
+    policy->set_routing(current.routing());
+  }
   for (const KeyspaceSetting& setting : kSettings) {
     if (setting.feature_level != 0 &&
         !KeyspacePolicy::GetReflection()->HasField(*policy, FieldOf(setting))) {

@@ -39,11 +39,14 @@ struct KeyspaceSetting {
     kStaleness,
     kTtl,
     kRetention,
-    kSizeOrNever
+    kSizeOrNever,
+    kLargeSize
   };
   // Whether the setting can be altered, and which value holds while a change is under way.
   // kByOwnCall: only by Admin.ResizeKeyspace or Admin.RepartitionKeyspace.
   enum class Alter : uint8_t { kNever, kByOwnCall, kNewValue, kLowerValue, kHigherValue };
+  // Whether the setting applies to keyspaces with routing = redis.
+  enum class ForRedis : uint8_t { kToo, kOnly, kNever };
 
   [[nodiscard]] uint64_t Get(const kv::v1::KeyspacePolicy& policy) const;
   [[nodiscard]] uint64_t GetOrDefault(const kv::v1::KeyspacePolicy& policy) const;
@@ -69,6 +72,8 @@ struct KeyspaceSetting {
   // The feature level that a value other than 0 needs. Each new setting has one, an `optional`
   // field and no default, because released clients and nodes leave it out.
   uint32_t feature_level = 0;
+  ForRedis for_redis = ForRedis::kToo;
+  bool only_for_caches = false;
 };
 
 // Returns the rows, in the order of kvctl's JSON.
@@ -85,9 +90,18 @@ struct KeyspaceSetting {
   return policy.routing() == kv::v1::ROUTING_WHOLE ? RoutingRule::kWhole : RoutingRule::kTag;
 }
 
+[[nodiscard]] inline bool IsRedis(const kv::v1::KeyspacePolicy& policy) {
+  return policy.routing() == kv::v1::ROUTING_REDIS;
+}
+
+[[nodiscard]] inline bool IsCache(const kv::v1::KeyspacePolicy& policy) {
+  return policy.evict() != kv::v1::EVICTION_UNSPECIFIED;
+}
+
 // Removes optional settings that are 0, so that nodes which lack them accept the policy.
 void ClearZeroSettings(kv::v1::KeyspacePolicy* policy);
-// Copies the optional settings that `policy` lacks from `current`.
+// Copies the optional settings that `policy` lacks from `current`, and likewise routing = redis,
+// which released clients read as the default.
 void KeepMissingSettings(const kv::v1::KeyspacePolicy& current, kv::v1::KeyspacePolicy* policy);
 
 }  // namespace quorate

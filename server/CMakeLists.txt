@@ -2,6 +2,8 @@ add_subdirectory(runtime)
 add_subdirectory(runtime/tls)
 add_subdirectory(placement)
 add_subdirectory(storage)
+add_subdirectory(redis)
+add_subdirectory(redis/scripts)
 add_subdirectory(cluster/state)
 add_subdirectory(cluster/planning)
 add_subdirectory(cluster/planning/testing)
@@ -11,6 +13,8 @@ add_subdirectory(quorum)
 add_subdirectory(maintenance)
 add_subdirectory(replication)
 add_subdirectory(watch)
+add_subdirectory(cache)
+add_subdirectory(redis/execution)
 add_subdirectory(entry)
 add_subdirectory(service)
 add_subdirectory(service/forwarding)
@@ -22,6 +26,7 @@ add_subdirectory(admin)
 add_subdirectory(front)
 add_subdirectory(front/grpc)
 add_subdirectory(front/http)
+add_subdirectory(front/resp)
 
 quorate_library(quorate_node SOURCES node.cc node_metrics.cc node_stores.cc
   DEPENDS quorate_admin quorate_forwarding quorate_maintenance quorate_replication quorate_storage quorate_runtime
@@ -45,7 +50,7 @@ quorate_test(node_options_test ONE_THREAD SOURCES options/connection_limits_test
 
 quorate_binary(kvd SOURCES main.cc
   DEPENDS quorate_audit_files quorate_node quorate_node_options quorate_peer_transport_grpc quorate_service_grpc
-          quorate_service_http absl::synchronization)
+          quorate_service_http quorate_redis_scripts quorate_resp_server absl::synchronization)
 target_compile_definitions(kvd PRIVATE QUORATE_VERSION="${PROJECT_VERSION}")
 # What one thread allocates another frees, in batches, which the C library's allocator is slow at: a
 # write took a fifth more processor time. The sanitizers bring an allocator of their own.

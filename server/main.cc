@@ -20,6 +20,7 @@
 #include "absl/synchronization/mutex.h"
 #include "common/event_loop.h"
 #include "common/grpc_log.h"
+#include "common/random.h"
 #include "common/status_macros.h"
 #include "server/cluster/state/access.h"
 #include "server/cluster/state/cluster_state.h"
@@ -29,9 +30,11 @@
 #include "server/front/http/http_data_server.h"
 #include "server/front/http/http_ready_check.h"
 #include "server/front/http/http_server.h"
+#include "server/front/resp/server.h"
 #include "server/node.h"
 #include "server/options/connection_limits.h"
 #include "server/options/kvd_options.h"
+#include "server/redis/scripts/lua_runner.h"
 #include "server/runtime/audit_files.h"
 #include "server/runtime/grpc_completion_loop.h"
 #include "server/runtime/log.h"
@@ -90,7 +93,7 @@ size_t OpenFilesMax() {
                                                                                   : limit.rlim_cur;
 }
 
-// Returns gRPC's share of the memory limit.
+// Returns gRPC's share of the memory limit, which is also that of the Redis port.
 size_t NetworkBytes(size_t memory_limit) {
   constexpr size_t kLeast = size_t{64} << 20;
   constexpr size_t kMost = size_t{512} << 20;
@@ -101,7 +104,9 @@ ConnectionLimits LimitConnections(const KvdOptions& options, const NodeSize& siz
   const ConnectionResources resources{.open_files = OpenFilesMax(),
                                       .memory_bytes = size.memory_limit_bytes,
                                       .has_tls = options.tls != TlsMode::kOff};
-  const ConnectionLimits bounds = ConnectionLimitsFor(options.connections_max, resources);
+  const ConnectionLimits bounds =
+      options.resp.empty() ? ConnectionLimitsFor(options.connections_max, resources)
+                           : ConnectionLimitsWithRedis(options.connections_max, resources);
   if (bounds.clients < options.connections_max) {
     LogWarning("kvd/connections_limited", {{"connections_max", bounds.clients},
                                            {"wanted", options.connections_max},
@@ -170,6 +175,7 @@ NodeOptions ToNodeOptions(const KvdOptions& options, const NodeSize& size, Reque
   node.replication.log_bytes_max = options.log_bytes_max;
   node.replication.snapshot_bytes_per_second = options.snapshot_bytes_per_second;
   node.replication.snapshots_max = options.snapshots_max;
+  node.scripts = redis::NewLuaRunner;
   node.entry = entry;
   node.requires_tls = options.tls == TlsMode::kRequire;
   node.requires_auth = options.requires_auth;
@@ -223,8 +229,10 @@ class Process {
 
  private:
   absl::Status StartNode();
-  // Returns null if the port is off.
+  // These return null if the port is off.
   absl::StatusOr<std::unique_ptr<HttpDataServer>> ListenForHttpData();
+  absl::StatusOr<std::unique_ptr<resp::Server>> ListenForRedis();
+  [[nodiscard]] resp::PortOptions RedisPortOptions();
   [[nodiscard]] RequestEntryOptions EntryOptions();
   [[nodiscard]] GrpcServerOptions ClientPortOptions();
   void FollowReadiness();
@@ -264,6 +272,7 @@ absl::Status Process::Start() {
   // Bind first, to report a port conflict before touching the data directory. Serving starts later.
   ASSIGN_OR_RETURN(http_, HttpServer::Listen(options_.http, clock, tls_.get()));
   ASSIGN_OR_RETURN(auto http_data, ListenForHttpData());
+  ASSIGN_OR_RETURN(auto redis_port, ListenForRedis());
 
   RETURN_IF_ERROR(StartNode());
 
@@ -277,6 +286,10 @@ absl::Status Process::Start() {
   if (http_data) {
     http_data->Start(node_->key_value_service(), node_->watch_service(), &*entry_);
     fronts_.push_back(std::move(http_data));
+  }
+  if (redis_port) {
+    redis_port->Start(RedisPortOptions());
+    fronts_.push_back(std::move(redis_port));
   }
   http_->Start(
       {.readiness = [this] { return node_->readiness(); },
@@ -306,6 +319,32 @@ absl::StatusOr<std::unique_ptr<HttpDataServer>> Process::ListenForHttpData() {
   LogInfo("kvd/http_data",
           {{"listen", options_.http_data}, {"connections_max", limits.connections_max}});
   return server;
+}
+
+absl::StatusOr<std::unique_ptr<resp::Server>> Process::ListenForRedis() {
+  if (options_.resp.empty()) {
+    return nullptr;
+  }
+  LogInfo("kvd/resp", {{"listen", options_.resp},
+                       {"keyspace", options_.resp_keyspace},
+                       {"connections_max", connections_.redis}});
+  return resp::Server::Listen({.listen = options_.resp,
+                               .threads = size_.grpc_threads,
+                               .connections_max = connections_.redis,
+                               .client_timeout = options_.slow_reader_timeout,
+                               .tls = tls_.get()});
+}
+
+resp::PortOptions Process::RedisPortOptions() {
+  return {.service = node_->key_value_service(),
+          .entry = &*entry_,
+          .view = [this] { return node_->cluster_view(); },
+          .cluster_time_us = [this] { return node_->replica_host()->ClusterTimeMicros(); },
+          .seed = KernelSeed(),
+          .keyspace = options_.resp_keyspace,
+          .requires_auth = options_.requires_auth,
+          .buffer_bytes_max = NetworkBytes(size_.memory_limit_bytes) / 2,
+          .version = QUORATE_VERSION};
 }
 
 GrpcServerOptions Process::ClientPortOptions() {

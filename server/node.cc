@@ -20,6 +20,7 @@ Node::~Node() {
     // End in-flight work while its callers still exist.
     parts_->window->Stop();
     parts_->watches->Stop();
+    parts_->redis->Stop();
     parts_->host->Stop();
   }
 }
@@ -117,6 +118,7 @@ void Node::ComposeReplicas() {
   parts.meta = std::make_unique<MetaGroup>(parts.state_publisher.get());
   parts.feed = std::make_unique<ChangeFeed>(options_.watches.feed_bytes_each,
                                             options_.watches.feed_bytes_max);
+  parts.caches = std::make_unique<Caches>(runtime_, parts.data.get());
   parts.host = ReplicaHost::Create(runtime_, parts.replication,
                                    {.data = parts.data.get(),
                                     .log = parts.log.get(),
@@ -125,7 +127,8 @@ void Node::ComposeReplicas() {
                                     .cluster = parts.meta.get(),
                                     .changes = parts.feed.get(),
                                     .notes = &parts.write_notes,
-                                    .space = parts.space.get()});
+                                    .space = parts.space.get(),
+                                    .caches = parts.caches.get()});
   parts.meta_client =
       std::make_unique<MetaClient>(MetaClient::Parts{.clock = runtime_.clock,
                                                      .host = parts.host.get(),
@@ -179,7 +182,8 @@ void Node::ComposeKeyValue() {
   parts.requests->ServeTransactionsBy(parts.transactions.get());
   parts.context.transactions = parts.transactions->runner();
   parts.context_of_loops.transactions = parts.transactions->runner();
-  parts.key_value = std::make_unique<ForwardingService>(parts.served_here.get(), forwarding);
+  parts.key_value = std::make_unique<ForwardingService>(parts.served_here.get(), forwarding,
+                                                        parts.identity.nonce);
   parts.admitted = std::make_unique<AdmittedService>(&parts.context, parts.window.get(),
                                                      parts.key_value.get(), /*forwarded=*/false);
   parts.measured = std::make_unique<MeasuredService>(&parts.context, parts.load.get(),
@@ -291,6 +295,17 @@ void Node::ComposeContext() {
   parts.context.replica_reader = parts.replica_reader.get();
   parts.context.liveness = parts.liveness.get();
   parts.context.sampler = parts.sampler.get();
+  parts.redis =
+      std::make_unique<redis::Executors>(runtime_,
+                                         redis::ExecutionParts{.clock = runtime_.clock,
+                                                               .host = parts.host.get(),
+                                                               .data = parts.data.get(),
+                                                               .scripts = options_.scripts,
+                                                               .caches = parts.caches.get()},
+                                         parts.identity.nonce);
+  parts.context.redis = parts.redis.get();
+  parts.context.caches = parts.caches.get();
+  parts.caches->EvictRedisBy(parts.redis.get());
 }
 
 void Node::ComposeOwners() {
@@ -451,6 +466,7 @@ void Node::Stop() {
   parts.messenger->Stop();
   parts.watches->Stop();
   RunAndWait(runtime_.workers[0], [&parts] { parts.membership->StopOnLoop(); });
+  parts.redis->Stop();
   parts.host->Stop();
   // Calls that wait for other nodes, or for a moment to ask them again.
   parts.call_time->End();

@@ -31,6 +31,10 @@ struct Options;
 
 namespace quorate {
 
+namespace redis {
+class ScriptRunner;
+}  // namespace redis
+
 class RequestEntry;
 class AuditLog;
 class ClusterView;
@@ -80,6 +84,8 @@ struct NodeOptions {
   // Consistency checks between the replicas of Raft partitions.
   ConsistencyCheckOptions data_checks;
   WatchLimits watches;
+  // Makes the Lua interpreter of a Redis keyspace. If it is empty, the node runs no scripts.
+  std::function<std::unique_ptr<redis::ScriptRunner>()> scripts;
   // Forwarded requests share it with the fronts. It is required, and must outlive the node.
   RequestEntry* entry = nullptr;
   // The node's ports reject plaintext. With authentication on, this must hold for every node.

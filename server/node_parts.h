@@ -7,6 +7,7 @@
 
 #include "server/admin/admin_service.h"
 #include "server/admin/task_monitor.h"
+#include "server/cache/caches.h"
 #include "server/cluster/membership.h"
 #include "server/cluster/meta_client.h"
 #include "server/cluster/peers/address_book.h"
@@ -27,6 +28,7 @@
 #include "server/node_metrics.h"
 #include "server/quorum/owner_exchange.h"
 #include "server/quorum/placed_owners.h"
+#include "server/redis/execution/executors.h"
 #include "server/runtime/call_deadline.h"
 #include "server/service/admitted_service.h"
 #include "server/service/forwarding/forwarding_service.h"
@@ -82,6 +84,7 @@ struct NodeParts {
   std::unique_ptr<ConflictLog> conflicts;
   std::unique_ptr<ChangeFeed> feed;
   WriteNotes write_notes;
+  std::unique_ptr<Caches> caches;
   std::unique_ptr<ReplicaHost> host;
   std::unique_ptr<MetaClient> meta_client;
   std::unique_ptr<Readiness> readiness;
@@ -104,6 +107,7 @@ struct NodeParts {
   std::unique_ptr<PolicyChanger> policies;
   std::unique_ptr<TombstonePurger> purges;
   std::unique_ptr<ConsistencyChecker> data_checks;
+  std::unique_ptr<redis::Executors> redis;
   // The services that execute requests locally: one for client threads, one for the node's loops.
   std::unique_ptr<NodeKeyValueService> served_here;
   ServiceContext context_of_loops;

@@ -18,7 +18,9 @@ Public EnumOf(Wire value, Public highest) {
 }
 
 static_assert(static_cast<int>(Replication::kQuorum) == kv::v1::REPLICATION_QUORUM);
-static_assert(static_cast<int>(Routing::kWhole) == kv::v1::ROUTING_WHOLE);
+static_assert(static_cast<int>(Routing::kRedis) == kv::v1::ROUTING_REDIS);
+static_assert(static_cast<int>(ScriptUse::kOff) == kv::v1::SCRIPT_USE_OFF);
+static_assert(static_cast<int>(Eviction::kLfu) == kv::v1::EVICTION_LFU);
 static_assert(static_cast<int>(Durability::kBuffered) == kv::v1::DURABILITY_BUFFERED);
 static_assert(static_cast<int>(ReadMode::kAny) == kv::v1::READ_MODE_ANY);
 static_assert(static_cast<int>(LeaseUse::kOff) == kv::v1::LEASE_USE_OFF);
@@ -290,7 +292,10 @@ ReplicaStatus ReplicaOf(const kv::v1::ReplicaStatus& replica) {
   if (replica.has_size()) {
     out.size = ReplicaSize{.keys = replica.size().keys(),
                            .bytes = replica.size().bytes(),
-                           .exact = replica.size().exact()};
+                           .exact = replica.size().exact(),
+                           .hits = replica.size().hits(),
+                           .misses = replica.size().misses(),
+                           .evictions = replica.size().evictions()};
   }
   return out;
 }

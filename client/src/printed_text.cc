@@ -108,7 +108,11 @@ std::string PrintedText(Replication replication) {
   return WordOf(replication, {"default", "raft", "quorum"});
 }
 
-std::string PrintedText(Routing routing) { return WordOf(routing, {"default", "tag", "whole"}); }
+std::string PrintedText(Routing routing) {
+  return WordOf(routing, {"default", "tag", "whole", "redis"});
+}
+
+std::string PrintedText(ScriptUse scripts) { return WordOf(scripts, {"default", "on", "off"}); }
 
 std::string PrintedText(Durability durability) {
   return WordOf(durability, {"default", "fsync", "buffered"});
@@ -119,6 +123,8 @@ std::string PrintedText(LeaseUse lease) { return WordOf(lease, {"default", "on",
 std::string PrintedText(OnPartition on_partition) {
   return WordOf(on_partition, {"default", "strict", "sloppy"});
 }
+
+std::string PrintedText(Eviction evict) { return WordOf(evict, {"default", "lru", "lfu"}); }
 
 std::string PrintedText(Conflict conflict) {
   return WordOf(conflict, {"default", "lww", "siblings"});

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "common/tls/user_names.h"
+#include "proto/error_detail.h"
 #include "server/admin/admin_service.h"
 #include "server/cluster/state/access.h"
 #include "server/cluster/state/keyspace_policy.h"
@@ -44,6 +45,20 @@ absl::Status NodeAdminService::CheckAdminOfAll(
                                             {.right = kv::v1::RIGHT_ADMIN, .keyspace = *name}));
   }
   return status;
+}
+
+absl::Status CheckScriptUse(const NodeAdminService::Parts& parts, const CallContext& call,
+                            const kv::v1::KeyspacePolicy& policy) {
+  if (policy.scripts() != kv::v1::SCRIPT_USE_ON) {
+    return absl::OkStatus();
+  }
+  const absl::Status status =
+      parts.guard->CheckAccess(parts.context->view->Newest().get(), CallerIn(call),
+                               {.right = kv::v1::RIGHT_ADMIN, .keyspace = ""});
+  return status.ok() ? status
+                     : MakeError(ReasonOf(status), kv::v1::OUTCOME_NOT_DONE,
+                                 "scripts are trusted code, so only an admin of '*' can turn them "
+                                 "on: ask one, or use --scripts off");
 }
 
 kv::v1::NodesBehind NodeAdminService::NodesBehind(uint64_t access_epoch) const {

@@ -74,6 +74,11 @@ absl::StatusOr<std::optional<kv::v1::KeyspacePolicy>> PolicyToCopyTo(
   if (SamePolicy(to, copies ? keyspace.copy().to() : keyspace.policy())) {
     return std::nullopt;
   }
+  if (IsRedis(to)) {
+    return InvalidField("replicas",
+                        "of a Redis keyspace change without a copy: use "
+                        "ResizeKeyspace (kvctl keyspace alter with only --replicas)");
+  }
   if (!IsQuorum(keyspace) && to.replication() == kv::v1::REPLICATION_QUORUM &&
       !asked.accept_loss_of_raft() && !asked.dry_run()) {
     return InvalidField("accept_loss_of_raft",
@@ -154,8 +159,12 @@ void NodeAdminService::Handle(const CallContext& call, const kv::v1::AlterKeyspa
   if (asked.policy().replicas() == 0) {
     asked.mutable_policy()->set_replicas(parts_.default_replicas);
   }
-  change->plan = [asked](const ClusterView& view) -> absl::StatusOr<std::optional<ClusterCommand>> {
+  change->plan = [asked, script_use = CheckScriptUse(parts_, call, asked.policy())](
+                     const ClusterView& view) -> absl::StatusOr<std::optional<ClusterCommand>> {
     ASSIGN_OR_RETURN(const auto keyspace, RequireKeyspace(view, asked.name()));
+    if (TargetPolicy(*keyspace).scripts() != kv::v1::SCRIPT_USE_ON) {
+      RETURN_IF_ERROR(script_use);
+    }
     return PlanAlteration(view.state(), *keyspace, asked);
   };
   change->done = [this, name = request.name(), reply = std::move(reply)](

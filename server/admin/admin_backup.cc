@@ -197,8 +197,9 @@ void NodeAdminService::Handle(const CallContext& call, const kv::v1::BeginRestor
                               Reply<kv::v1::BeginRestoreResponse> reply) {
   google::protobuf::RepeatedPtrField<std::string> source;
   *source.Add() = request.clone_of();
-  const absl::Status allowed =
+  absl::Status allowed =
       request.clone_of().empty() ? absl::OkStatus() : CheckAdminOfAll(call, source);
+  allowed.Update(CheckScriptUse(parts_, call, request.policy()));
   auto wanted = allowed.ok() ? KeyspaceToRestore(request) : allowed;
   if (!wanted.ok()) {
     reply(wanted.status());
@@ -211,6 +212,10 @@ void NodeAdminService::Handle(const CallContext& call, const kv::v1::BeginRestor
       return MakeError(kv::v1::REASON_QUOTA_EXCEEDED, kv::v1::OUTCOME_NOT_DONE,
                        fmt::format("{} has a storage quota of {} bytes, and needs {}: raise it",
                                    request.name(), quota, request.bytes()));
+    }
+    if (const kv::v1::Keyspace* const original = FindKeyspace(view.state(), request.clone_of());
+        original != nullptr && IsRedis(original->policy()) != IsRedis(wanted.policy())) {
+      return InvalidField("policy.routing", "cannot change from or to redis in a clone");
     }
     Planned command = PlanCreation(view, *parts_.liveness, context_->clock->Now(), wanted);
     if (!command.ok() || !command->has_value()) {

@@ -9,6 +9,7 @@
 #include "server/admin/admin_change.h"
 #include "server/admin/observed_answers.h"
 #include "server/admin/state_answer.h"
+#include "server/cache/caches.h"
 #include "server/cluster/controllers/plan_keyspace.h"
 #include "server/cluster/state/cluster_state.h"
 #include "server/cluster/state/keyspace_policy.h"
@@ -200,6 +201,7 @@ void NodeAdminService::Handle(const CallContext& /*call*/, const kv::v1::GetSamp
 void NodeAdminService::Handle(const CallContext& call, const kv::v1::CreateKeyspaceRequest& request,
                               Reply<kv::v1::CreateKeyspaceResponse> reply) {
   absl::Status status = CheckKeyspaceName("name", request.name());
+  status.Update(CheckScriptUse(parts_, call, request.policy()));
   kv::v1::KeyspacePolicy asked = request.policy();
   asked.set_replicas(asked.replicas() == 0 ? parts_.default_replicas : asked.replicas());
   auto policy = status.ok() ? CompleteRequestedPolicy(asked)
@@ -270,6 +272,9 @@ void NodeAdminService::Handle(const CallContext& call, const kv::v1::ListReplica
         for (kv::v1::ReplicaStatus& status_of : *all) {
           if (status_of.role() == kv::v1::REPLICA_ROLE_OWNER) {
             status_of.set_group_id(GroupOfPartition(*view, status_of));
+          }
+          if (sizes && context_->caches != nullptr) {
+            context_->caches->AddCounts(&status_of);
           }
           // A checksum would let the caller test guesses about the data.
           if (!Has(call, *view, kv::v1::RIGHT_READ, status_of.keyspace())) {

@@ -135,6 +135,11 @@ class NodeAdminService final : public AdminService {
   AdminChanges changes_{context_, parts_.meta, parts_.applied_epoch};
 };
 
+// Scripts are trusted code, so a policy that has them on needs admin on "*".
+[[nodiscard]] absl::Status CheckScriptUse(const NodeAdminService::Parts& parts,
+                                          const CallContext& call,
+                                          const kv::v1::KeyspacePolicy& policy);
+
 }  // namespace quorate
 
 #endif  // SERVER_ADMIN_ADMIN_SERVICE_H_

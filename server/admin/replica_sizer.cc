@@ -3,10 +3,19 @@
 #include <algorithm>
 #include <utility>
 
+#include "common/status_macros.h"
 #include "proto/error_detail.h"
 #include "server/storage/data_store.h"
 
 namespace quorate {
+namespace {
+
+absl::StatusOr<ReplicaSample> CountedSizeOf(const DataStore& data, ReplicaId cache) {
+  ASSIGN_OR_RETURN(const auto meta, data.ReadMeta(data.Snapshot(), cache));
+  return ReplicaSample{.keys = meta.cached_keys(), .bytes = meta.cached_bytes(), .exact = true};
+}
+
+}  // namespace
 
 void ReplicaSizer::Add(MonotonicTime deadline, kv::v1::ListReplicasResponse response,
                        Reply<kv::v1::ListReplicasResponse> reply) {
@@ -38,15 +47,21 @@ void ReplicaSizer::Step(std::unique_ptr<Answer> answer) {
   const uint64_t bytes =
       std::clamp(kAllBytes / static_cast<uint64_t>(replicas), kEachBytesMin, kEachBytesMax);
   const bool expires_by_clock = replica.role() == kv::v1::REPLICA_ROLE_OWNER;
+  // Only a cache's replica has a size already, with its hits and misses.
   const auto sample =
-      data_->Sample(ReplicaId(replica.incarnation()),
-                    {.bytes_max = bytes,
-                     .deleted_max = bytes / 64,
-                     .now_us = expires_by_clock ? static_cast<uint64_t>(clock_->WallNow()) : 0});
+      replica.has_size()
+          ? CountedSizeOf(*data_, ReplicaId(replica.incarnation()))
+          : data_->Sample(
+                ReplicaId(replica.incarnation()),
+                {.bytes_max = bytes,
+                 .deleted_max = bytes / 64,
+                 .now_us = expires_by_clock ? static_cast<uint64_t>(clock_->WallNow()) : 0});
   if (sample.ok()) {
     replica.mutable_size()->set_keys(sample->keys);
     replica.mutable_size()->set_bytes(sample->bytes);
     replica.mutable_size()->set_exact(sample->exact);
+  } else {
+    replica.clear_size();
   }
   background_->Post([this, answer = std::move(answer)]() mutable { Step(std::move(answer)); });
 }

@@ -12,6 +12,7 @@
 #include "absl/status/statusor.h"
 #include "kv/v1/key_value.pb.h"
 #include "proto/key_value_methods.h"
+#include "proto/redis_method.h"
 #include "server/replication/request_trace.h"
 #include "server/runtime/runtime.h"
 
@@ -67,6 +68,9 @@ class RpcService {
     Dispatch(call, Rpc<Request>{request, reply});
   }
 };
+
+using KeyValueRpc = decltype(AnyRpcOf(
+    std::tuple_cat(kKeyValueMethods, std::tuple(kMethodOf<internal::v1::ExecuteRequest>))));
 
 // Serves the data API.
 class KeyValueService : public RpcService<KeyValueRpc> {

@@ -24,6 +24,7 @@ class FakeKeyValue : public KeyValueService {
       put = [](const auto&, const auto&, auto reply) { reply(kv::v1::PutResponse()); };
   std::function<void(const CallContext&, const kv::v1::ScanRequest&, Reply<kv::v1::ScanResponse>)>
       scan;
+  std::function<MethodHandler<internal::v1::ExecuteRequest>> execute;
   absl::Status authentication;
 
   absl::Status Authenticate(const std::shared_ptr<const internal::v1::Caller>& /*caller*/,
@@ -41,6 +42,10 @@ class FakeKeyValue : public KeyValueService {
   void Handle(const CallContext& context, const kv::v1::PutRequest& request,
               Reply<kv::v1::PutResponse> reply) {
     put(context, request, std::move(reply));
+  }
+  void Handle(const CallContext& context, const internal::v1::ExecuteRequest& request,
+              Reply<internal::v1::ExecuteResponse> reply) {
+    execute(context, request, std::move(reply));
   }
   void Handle(const CallContext&, const kv::v1::DeleteRequest&,
               Reply<kv::v1::DeleteResponse> reply) {

@@ -17,6 +17,7 @@ struct ConnectionResources {
 struct ConnectionLimits {
   size_t clients = 0;
   size_t peers = 0;
+  size_t redis = 0;
 };
 
 // The memory that an unauthenticated handshake can pin outside gRPC's quota: OpenSSL allocates a
@@ -38,6 +39,16 @@ inline ConnectionLimits ConnectionLimitsFor(size_t clients_wanted,
     bounds.peers = std::min(bounds.peers, std::max(all / 8, kLeast));
     bounds.clients = std::min(bounds.clients, std::max(all - all / 8, kLeast));
   }
+  return bounds;
+}
+
+// The Redis port wants as many again. If that is too many, it gets two thirds, since its clients
+// open a connection for each thread.
+inline ConnectionLimits ConnectionLimitsWithRedis(size_t clients_wanted,
+                                                  const ConnectionResources& resources) {
+  ConnectionLimits bounds = ConnectionLimitsFor(2 * clients_wanted, resources);
+  bounds.redis = std::min(clients_wanted, bounds.clients * 2 / 3);
+  bounds.clients -= bounds.redis;
   return bounds;
 }
 

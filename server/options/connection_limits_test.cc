@@ -13,6 +13,15 @@ TEST(ConnectionBoundsTest, AllPortsTogetherLeaveFilesToTheStore) {
   }
 }
 
+TEST(ConnectionBoundsTest, RedisPortSharesTheFilesOfClients) {
+  const ConnectionLimits ample = ConnectionLimitsWithRedis(10'000, {.open_files = 65536});
+  EXPECT_EQ(ample.clients, 10'000U);
+  EXPECT_EQ(ample.redis, 10'000U);
+  const ConnectionLimits scarce = ConnectionLimitsWithRedis(10'000, {.open_files = 4096});
+  EXPECT_EQ(scarce.clients, 1024U);
+  EXPECT_EQ(scarce.redis, 2048U);
+}
+
 TEST(ConnectionBoundsTest, MemoryBoundsThemWithTlsOnly) {
   ConnectionResources room{.open_files = size_t{1} << 20, .memory_bytes = size_t{1} << 30};
   EXPECT_EQ(ConnectionLimitsFor(10'000, room).clients, 10'000U);

@@ -125,6 +125,9 @@ absl::Status SettlePorts(KvdOptions* settled) {
   if (!options.http_data.empty()) {
     listens.emplace_back("--http-data", options.http_data);
   }
+  if (!options.resp.empty()) {
+    listens.emplace_back("--resp", options.resp);
+  }
   for (size_t i = 0; i < listens.size(); ++i) {
     const auto& [flag, address] = listens[i];
     const bool is_exposed = !options.insecure && !IsLoopback(address);

@@ -63,6 +63,17 @@ TEST(NodeOptionsTest, HttpForDataIsOffUntilItIsGivenAPortOfItsOwn) {
   EXPECT_THAT(ErrorOf({"--http-data", "0.0.0.0:9"}), HasSubstr("--insecure"));
 }
 
+TEST(NodeOptionsTest, RedisPortIsOffByDefaultAndMayNameItsKeyspace) {
+  const std::string config = "resp = \"127.0.0.1:9=cache\"";
+  EXPECT_EQ(Parse({})->options.resp, "");
+  EXPECT_EQ(Parse({}, config)->options.resp, "127.0.0.1:9");
+  EXPECT_EQ(Parse({}, config)->options.resp_keyspace, "cache");
+  EXPECT_EQ(Parse({"--resp", "127.0.0.1:8"}, config)->options.resp_keyspace, "redis");
+  EXPECT_EQ(Parse({"--resp", "off"}, config)->options.resp, "");
+  EXPECT_THAT(ErrorOf({"--resp", "127.0.0.1:9="}), HasSubstr("HOST:PORT=KEYSPACE"));
+  EXPECT_THAT(ErrorOf({"--resp", "0.0.0.0:9"}), HasSubstr("--insecure"));
+}
+
 TEST(NodeOptionsTest, TakesValuesInBothForms) {
   const auto parsed = Parse({"--listen=127.0.0.1:1",
                              "--peer-listen",

@@ -35,6 +35,20 @@ Problem AddPeerAddress(const std::string& value, KvdOptions* options) {
   return SetAddress(value.substr(equals + 1), &options->peer_addresses[NodeId(id)]);
 }
 
+Problem SetResp(const std::string& value, KvdOptions* options) {
+  const size_t equals = value.find('=');
+  if (equals != std::string::npos) {
+    options->resp_keyspace = value.substr(equals + 1);
+  }
+  const bool clean = std::ranges::all_of(options->resp_keyspace, [](unsigned char c) {
+    return std::isalnum(c) != 0 || c == '-' || c == '_' || c == '.';
+  });
+  if (!clean || options->resp_keyspace.empty()) {
+    return fmt::format("'{}' is not HOST:PORT=KEYSPACE, such as 127.0.0.1:6379=cache", value);
+  }
+  return value == "off" ? Problem() : SetAddress(value.substr(0, equals), &options->resp);
+}
+
 Problem SetZone(const std::string& value, KvdOptions* options) {
   const bool clean = std::all_of(value.begin(), value.end(), [](unsigned char c) {
     return std::isalnum(c) != 0 || c == '-' || c == '_' || c == '.' || c == '/';
@@ -68,6 +82,8 @@ std::vector<OptionSpec> AddressOptions() {
        [](const auto& value, auto* options) {
          return value == "off" ? Problem() : SetAddress(value, &options->http_data);
        }},
+      {"resp", "HOST:PORT[=KEYSPACE]", "off",
+       "Address to listen on for Redis clients, and their keyspace if it is not `redis`.", SetResp},
       {"peer-listen", "HOST:PORT", "127.0.0.1:7402", "Address to listen on for other nodes.",
        [](const auto& value, auto* options) { return SetAddress(value, &options->peer_listen); }},
       {"advertise", "HOST:PORT", "as --listen", "Address to advertise to clients.",

@@ -25,6 +25,8 @@ struct KvdOptions {
   std::string listen = "127.0.0.1:7400";
   std::string http = "127.0.0.1:7401";
   std::string http_data;  // empty: off
+  std::string resp;       // empty: off
+  std::string resp_keyspace = "redis";
   std::string peer_listen = "127.0.0.1:7402";
   std::string advertise;       // never empty after parsing
   std::string advertise_peer;  // never empty after parsing

@@ -15,6 +15,7 @@ quorate_library(quorate_replication
     rollback_check.cc
     applying/apply.cc
     applying/batch_writes.cc
+    applying/cache_ledger.cc
     applying/change_history.cc
     applying/command_chunks.cc
     applying/command_keys.cc
@@ -87,6 +88,7 @@ quorate_test(replication_test ONE_THREAD
     retained_logs_test.cc
     rollback_check_test.cc
     applying/batch_writes_test.cc
+    applying/cache_ledger_test.cc
     applying/change_history_test.cc
     applying/expiry_index_test.cc
     applying/clients_ahead_test.cc

@@ -105,13 +105,19 @@ uint32_t FeatureLevelOf(const ClusterCommand& command) {
       level = setting.feature_level;
     }
   }
-  return level;
+  return IsRedis(policy) ? std::max(level, kRedisFrom) : level;
 }
 
 uint32_t FeatureLevelOf(const internal::v1::Command& command) {
   const auto& merges = command.merges().merges();
   if (command.has_cluster()) {
     return FeatureLevelOf(command.cluster());
+  }
+  if (command.has_evict()) {
+    return kCachesFrom;
+  }
+  if (command.has_effects()) {
+    return kRedisFrom;
   }
   if (command.request_id_is_ahead() || !command.copy().requests().ahead().empty()) {
     return kClientsAheadFrom;

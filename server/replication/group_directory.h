@@ -54,6 +54,8 @@ struct GroupSlot {
   std::atomic<uint64_t> intent_filter{0};
   // ReplicaState::IsClosed. The apply loop writes it before it answers a fence.
   std::atomic<bool> closed{false};
+  // The host copies this from the ReplicaSpec.
+  std::atomic<bool> is_cache{false};
   // The term in which the replica here leads, or 0.
   std::atomic<uint64_t> led_term{0};
   // This node has a replica of the group, or is about to start one. The host writes this.

@@ -10,6 +10,7 @@
 
 #include "absl/status/status.h"
 #include "common/mutex.h"
+#include "server/replication/cache_keeper.h"
 #include "server/replication/damage_list.h"
 #include "server/replication/expiry_time.h"
 #include "server/replication/group_directory.h"
@@ -46,6 +47,7 @@ struct HostContext {
         changes(parts.changes),
         notes(parts.notes),
         space(parts.space),
+        caches(parts.caches),
         metrics(*runtime.metrics),
         peer_messages_dropped(runtime.metrics->GetCounter(
             {.name = "quorate_peer_messages_dropped_total",
@@ -58,9 +60,19 @@ struct HostContext {
     if (expiry_us == 0 || IsGroupOfOwner(group)) {
       return 0;
     }
-    const Duration age = Now() - directory.Find(group)->time_zero.load(std::memory_order_relaxed);
-    return TtlMsLeft(expiry_us, static_cast<uint64_t>(std::max(age, Duration::zero()) /
-                                                      std::chrono::microseconds(1)));
+    return TtlMsLeft(expiry_us, GroupTimeOf(*directory.Find(group)));
+  }
+  [[nodiscard]] uint64_t GroupTimeOf(const GroupSlot& slot) const {
+    const Duration age = Now() - slot.time_zero.load(std::memory_order_relaxed);
+    return static_cast<uint64_t>(std::max(age, Duration::zero()) / std::chrono::microseconds(1));
+  }
+
+  // Has the replica rebuilt if a read's error shows damage. Thread-safe.
+  void NoteUnreadable(GroupId group, ReplicaId replica, const absl::Status& why) {
+    if (damaged.AddIfDamage(group, {.replica = replica}, why)) {
+      LogError("replica/damaged",
+               {{"group", group.value()}, {"error", std::string(why.message())}});
+    }
   }
 
   // Returns the queue for one kind of reads of a local replica. Thread-safe.
@@ -101,6 +113,7 @@ struct HostContext {
   ChangeFeed* const changes;
   WriteNotes* const notes;
   DiskSpace* const space;
+  CacheKeeper* const caches;
   // Constant from the first SetReplicas on; called by several loops at once.
   std::vector<ReplicaListener*> listeners;
   HostMetrics metrics;

@@ -22,6 +22,8 @@
 
 namespace quorate {
 
+class DataSnapshot;
+
 struct ReadAnswer {
   bool found = false;
   // Has 16 bytes if the key was found or has a tombstone (quorum keyspaces). Otherwise it is empty.
@@ -39,6 +41,15 @@ struct ReadAnswer {
   // A transaction has prepared a write of the key, and may have committed it. Only reads that need
   // not be linearizable are answered then.
   bool has_intent = false;
+  ReplicaId replica{};  // the local replica that was read; TryLeaseGet omits it
+};
+
+// A local replica's data at one moment. It must not outlive the store.
+struct ReplicaView {
+  std::shared_ptr<const DataSnapshot> data{};
+  ReplicaId replica{};
+  // The group time. It may lag a little, but no record that is due later has been hidden.
+  uint64_t now_us = 0;
 };
 
 struct WriteAnswer {
@@ -50,6 +61,9 @@ struct WriteAnswer {
   uint64_t applied_index = 0;
   GroupId group{};
   uint32_t era = 0;
+  // For an EffectsCommand: the group time is exactly the local time since this, until the term
+  // ends.
+  MonotonicTime time_zero{};
 };
 
 // A replica's unfinished transactions, by the log index of their prepare or commit.

@@ -39,6 +39,7 @@ class LogStorage;
 class RaftNode;
 }  // namespace raft
 
+class CacheKeeper;
 class ChangeFeed;
 class DataStore;
 class DiskSpace;
@@ -67,6 +68,7 @@ class ReplicaHost {
     ChangeFeed* changes = nullptr;  // null: nobody watches
     WriteNotes* notes = nullptr;    // null: no write is sampled
     DiskSpace* space = nullptr;     // null: everything fits
+    CacheKeeper* caches = nullptr;  // needed if any replica is of a cache
   };
 
   struct Options {
@@ -196,6 +198,19 @@ class ReplicaHost {
   // Runs a task that reads kept changes from the data store on a reader (reader_pool.h). The caller
   // limits how many it has under way. Stop waits for those that run, and drops the others.
   virtual void ReadChanges(Task read) = 0;
+
+  // ---- For callers that read the data store themselves.
+  // Returns a linearizable view under the leader's lease, or nullopt as TryLeaseGet does.
+  [[nodiscard]] virtual std::optional<ReplicaView> TryLeaseView(GroupId group) = 0;
+  // Returns a view that has all that `read` saw. Call it within the callback of a get without a
+  // key, since the replica may be removed afterwards.
+  [[nodiscard]] virtual absl::StatusOr<ReplicaView> ViewAfter(const ReadAnswer& read) = 0;
+  // Runs a task on a reader. Tasks that are `slow` get only a few readers. The caller limits how
+  // many it has under way. Stop treats them as in ReadChanges.
+  virtual void PostRead(GroupId group, bool slow, Task read) = 0;
+  // Takes an error of the store, and returns the one for the client. A damaged replica is rebuilt.
+  [[nodiscard]] virtual absl::Status ReportUnreadable(GroupId group, ReplicaId replica,
+                                                      const absl::Status& why) = 0;
 
   // ---- Quiet groups, for a QuiescenceMonitor.
   // These describe the quiet groups led here with a member on `node`, and those led by `node`.

@@ -11,6 +11,17 @@
 
 namespace quorate {
 
+// The settings of a cache keyspace, for one partition.
+struct CacheSpec {
+  uint64_t share_bytes = 0;   // of the budget; 0: the keyspace is not a cache, and never will be
+  bool by_frequency = false;  // LFU, not LRU
+  bool only_ttl = false;
+  bool is_redis = false;
+  bool is_hidden = false;  // it is being filled or was dropped, so it evicts nothing
+
+  friend bool operator==(const CacheSpec&, const CacheSpec&) = default;
+};
+
 // The configuration of one replica, derived from the cluster state.
 struct ReplicaSpec {
   GroupId group;
@@ -57,6 +68,9 @@ struct ReplicaSpec {
   // `other_owners` in the rollback check at start-up.
   bool owner = false;
   std::vector<std::pair<ReplicaId, NodeId>> other_owners{};
+  CacheSpec cache{};
+
+  [[nodiscard]] bool IsCache() const { return cache.share_bytes != 0; }
 
   // Returns the sorted voters that an empty log starts with, or none unless `founding`.
   [[nodiscard]] std::vector<ReplicaId> FirstVoters() const;

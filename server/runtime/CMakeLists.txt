@@ -9,15 +9,16 @@ quorate_test(runtime_test
           pressure_test.cc request_draw_test.cc volume_test.cc
   DEPENDS quorate_runtime quorate_runtime_testing)
 
-# Apart, because of what it costs to compile: for the gRPC adapters only.
+# Apart, because of what it costs to compile: for the ports only.
 quorate_library(quorate_runtime_grpc
   SOURCES grpc_acceptor.cc grpc_completion_loop.cc grpc_listen.cc grpc_unknown_methods.cc
-          connection_corks.cc silent_connections.cc spare_pollers.cc
+          connection_corks.cc silent_connections.cc socket_loop.cc spare_pollers.cc
   DEPENDS quorate_runtime quorate_common_grpc)
 quorate_test(connections_test ONE_THREAD SOURCES connection_corks_test.cc silent_connections_test.cc
   DEPENDS quorate_runtime_grpc)
 
 quorate_test(spare_pollers_test SOURCES spare_pollers_test.cc DEPENDS quorate_runtime_grpc)
+quorate_test(socket_loop_test SOURCES socket_loop_test.cc DEPENDS quorate_runtime_grpc)
 
 quorate_library(quorate_audit_files SOURCES audit_files.cc DEPENDS quorate_runtime)
 quorate_test(audit_files_test ONE_THREAD SOURCES audit_files_test.cc

@@ -30,6 +30,10 @@ ProductionRuntime::ProductionRuntime(const ProductionRuntimeOptions& options) {
   runtime_.background = AddLoop("background", Kind::kPlain);
   runtime_.watches = AddLoop("watches", Kind::kPlain);
   runtime_.requests = AddLoop("requests", Kind::kOnDemand);
+  // With two, one keyspace's slow script or disk does not hold up all the others.
+  for (size_t i = 0; i < std::max<size_t>(workers, 2); ++i) {
+    runtime_.redis.push_back(AddLoop("redis", Kind::kOnDemand));
+  }
   runtime_.clock = &clock_;
   runtime_.env = rocksdb::Env::Default();
   runtime_.boot_id = ReadProcFile("/proc/sys/kernel/random/boot_id");

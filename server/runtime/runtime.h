@@ -90,6 +90,8 @@ struct Runtime {
   // Starts large requests and those that had to wait, so that copying their values delays neither
   // the network's thread nor a worker. Null: the first worker does.
   Executor* requests = nullptr;
+  // They run the Redis commands that write, and may block. Empty: the background loop does.
+  std::vector<Executor*> redis{};
   PeerNetwork* network = nullptr;
   // RocksDB's view of files, threads and time.
   rocksdb::Env* env = nullptr;

@@ -16,6 +16,7 @@ namespace {
 // of value bytes that take about as long.
 constexpr size_t kRequestCost = size_t{2} << 10;
 constexpr size_t kOperationCost = 512;
+constexpr size_t kCommandCost = 256;  // of a Redis pipeline
 constexpr size_t kFirstPageCost = size_t{16} << 10;
 constexpr size_t kReadBytesPerCost = 4;
 constexpr uint64_t kShortScanKeysMax = 1024;
@@ -35,6 +36,8 @@ AdmissionWindow::Request DescribeWork(const CallContext& call, const Request& re
     work.cost = work.continues && is_long ? kBulkCostMin : kFirstPageCost;
   } else if constexpr (requires { request.operations(); }) {
     work.cost += kOperationCost * static_cast<size_t>(request.operations_size());
+  } else if constexpr (requires { request.commands(); }) {
+    work.cost += kCommandCost * static_cast<size_t>(request.commands_size());
   } else if constexpr (OperationAmong<Request, kv::v1::TouchRequest, kv::v1::DeleteRequest>) {
     // Locks are renewed and released like this.
     if (IsConditionSet(request.condition())) {

@@ -45,6 +45,7 @@ class NodeKeyValueService final : public KeyValueService {
   MethodHandler<kv::v1::BatchRequest> Handle;
   MethodHandler<kv::v1::TransactRequest> Handle;
   MethodHandler<kv::v1::ScanRequest> Handle;
+  MethodHandler<internal::v1::ExecuteRequest> Handle;  // in key_value_service_redis.cc
   // Serves puts, deletes, increments and touches.
   template <class Request, class Response>
   void Handle(const CallContext& call, const Request& request, Reply<Response> reply);
@@ -56,6 +57,8 @@ class NodeKeyValueService final : public KeyValueService {
                                                   const CallContext& call, Use use,
                                                   const kv::v1::RequestHeader& header,
                                                   std::string_view key) const;
+  [[nodiscard]] absl::StatusOr<Admitted> AdmitCommands(
+      const CallContext& call, const internal::v1::ExecuteRequest& request) const;
   // Proposes the command of a put, delete, increment or touch.
   template <class Response>
   void Write(const Admitted& admitted, internal::v1::Command command, Reply<Response> reply) const;

@@ -8,8 +8,10 @@
 #include <variant>
 
 #include "common/random.h"
+#include "fmt/format.h"
 #include "proto/error_detail.h"
 #include "server/exchange/request_sampler.h"
+#include "server/redis/command.h"
 #include "server/service/batch_plan.h"
 #include "server/service/transaction_plan.h"
 
@@ -27,6 +29,48 @@ const std::string& KeyspaceAt(const Request& request, int position) {
     }
   }
   return request.header().keyspace();
+}
+
+// Calls `take(spec, database, key)` for each key, and for each known command that has none.
+template <class Take>
+void ForEachRedisOperation(const internal::v1::ExecuteRequest& request, Take take) {
+  for (const internal::v1::RedisCommand& command : request.commands()) {
+    bool has_key = false;
+    redis::ForEachKey(command,
+                      [&](const redis::CommandSpec& spec, uint32_t database, std::string_view key) {
+                        has_key = true;
+                        take(spec, database, key);
+                      });
+    const redis::CommandSpec* const keyless =
+        has_key || command.arguments().empty() ? nullptr : redis::FindCommand(command.arguments(0));
+    if (keyless != nullptr) {
+      take(*keyless, command.database(), std::nullopt);
+    }
+  }
+}
+
+void TrackRedisOperations(const internal::v1::ExecuteRequest& request,
+                          const kv::v1::Keyspace& keyspace, double weight, MonotonicTime now,
+                          LoadTracker* load) {
+  uint64_t left = 0;
+  ForEachRedisOperation(request, [&left](const auto&...) { ++left; });
+  uint64_t wanted = std::min<uint64_t>(left, kTrackedOperationsMax);
+  weight *= std::max(1.0, static_cast<double>(left) / kTrackedOperationsMax);
+  SeededRandom random(static_cast<uint64_t>(NanosOf(now)));
+  ForEachRedisOperation(request, [&](const redis::CommandSpec& spec, uint32_t database,
+                                     std::optional<std::string_view> key) {
+    if (UniformBelow(random, left--) >= wanted) {
+      return;
+    }
+    --wanted;
+    std::string with_database;
+    if (key && database != 0) {
+      with_database = fmt::format("[{}] {}", database, *key);
+      key = with_database;
+    }
+    const bool writes = std::min(spec.access, request.access()) != internal::v1::REDIS_ACCESS_READ;
+    load->AddOperation(keyspace, key, {writes, weight});
+  });
 }
 
 }  // namespace
@@ -74,6 +118,9 @@ void MeasuredService::Track(const Rpc<Request>& rpc, double weight, MonotonicTim
         load_->AddOperation(*own, KeyOf(operation), {IsWrite(operation), weight * size / count});
       }
     }
+  } else if constexpr (requires { request.commands(); }) {
+    sample.write = request.access() != internal::v1::REDIS_ACCESS_READ;
+    TrackRedisOperations(request, *keyspace, weight, now, load_);
   } else if constexpr (requires { request.key(); }) {
     load_->AddOperation(*keyspace, request.key(), sample);
   } else {

@@ -65,12 +65,21 @@ absl::StatusOr<const kv::v1::Keyspace*> RequireKeyspace(const ClusterView& view,
   return keyspace;
 }
 
+absl::Status RequireNative(std::string_view field, const kv::v1::Keyspace& keyspace) {
+  return IsRedis(keyspace.policy())
+             ? InvalidField(std::string(field),
+                            fmt::format("{} has routing = redis, so it serves only Redis clients: "
+                                        "connect one to the port of kvd --resp",
+                                        keyspace.name()))
+             : absl::OkStatus();
+}
+
 absl::StatusOr<const kv::v1::Keyspace*> KeyspaceOfRequest(const ClusterView& view,
                                                           const kv::v1::RequestHeader& header) {
   auto keyspace = RequireKeyspace(view, header.keyspace());
   absl::Status status = RequireCluster(view, header);
   status.Update(RequireLevel(view, header));
-  status.Update(keyspace.status());
+  status.Update(keyspace.ok() ? RequireNative("header.keyspace", **keyspace) : keyspace.status());
   if (!status.ok()) {
     return status;
   }

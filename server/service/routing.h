@@ -19,7 +19,10 @@ using SharedView = std::shared_ptr<const ClusterView>;
 [[nodiscard]] absl::StatusOr<const kv::v1::Keyspace*> RequireKeyspace(const ClusterView& view,
                                                                       std::string_view name);
 
-// Like RequireKeyspace, for a data request. It also fails with WRONG_CLUSTER, or with
+// Fails with INVALID_FIELD for a Redis keyspace, where a native write would bypass the executor.
+[[nodiscard]] absl::Status RequireNative(std::string_view field, const kv::v1::Keyspace& keyspace);
+
+// RequireKeyspace and RequireNative, for a data request. It also fails with WRONG_CLUSTER, or with
 // NOT_AVAILABLE_YET if the request needs a feature level that some node lacks.
 [[nodiscard]] absl::StatusOr<const kv::v1::Keyspace*> KeyspaceOfRequest(
     const ClusterView& view, const kv::v1::RequestHeader& header);

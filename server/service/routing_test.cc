@@ -6,8 +6,10 @@
 #include "common/testing/manual_loops.h"
 #include "gtest/gtest.h"
 #include "proto/error_detail.h"
+#include "server/replication/feature_level.h"
 #include "server/service/key_value_service.h"
 #include "server/service/test_service_context.h"
+#include "server/service/transaction_plan.h"
 
 namespace quorate {
 namespace {
@@ -39,6 +41,24 @@ TEST(RoutingTest, ARequestForAnotherClusterIsRefusedBeforeAllElse) {
   EXPECT_EQ(reason_for(0x0123456789abcdef), kv::v1::REASON_KEYSPACE_NOT_FOUND);
   EXPECT_EQ(reason_for(0), kv::v1::REASON_KEYSPACE_NOT_FOUND);
   EXPECT_EQ(reason_for(0x0123456789abcdee), kv::v1::REASON_WRONG_CLUSTER);
+}
+
+TEST(RoutingTest, ARedisKeyspaceRefusesNativeRequests) {
+  for (const kv::v1::Routing routing : {kv::v1::ROUTING_TAG, kv::v1::ROUTING_REDIS}) {
+    internal::v1::ClusterState state;
+    state.add_nodes()->mutable_node()->set_feature_level(kFeatureLevelKnown);
+    kv::v1::Keyspace& keyspace = *state.add_keyspaces();
+    keyspace.set_name("k");
+    keyspace.add_partitions();
+    keyspace.mutable_policy()->set_partitions(1);
+    keyspace.mutable_policy()->set_routing(routing);
+    const ClusterView view(state, NodeId(1));
+    kv::v1::TransactRequest request;
+    request.mutable_header()->set_keyspace("k");
+    request.add_operations()->mutable_get()->set_key("a");
+    EXPECT_EQ(KeyspaceOfRequest(view, request.header()).ok(), routing == kv::v1::ROUTING_TAG);
+    EXPECT_EQ(PlanTransaction(view, request).ok(), routing == kv::v1::ROUTING_TAG);
+  }
 }
 
 }  // namespace

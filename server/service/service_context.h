@@ -13,6 +13,11 @@
 
 namespace quorate {
 
+namespace redis {
+class Executors;
+}  // namespace redis
+
+class Caches;
 class Liveness;
 class PageClient;
 class ReplicaReader;
@@ -35,6 +40,8 @@ struct ServiceContext {
   // Serves reads of raft keyspaces that may be stale.
   ReplicaReader* replica_reader = nullptr;
   TransactionRunner* transactions = nullptr;
+  redis::Executors* redis = nullptr;
+  const Caches* caches = nullptr;     // null: there are none
   RequestSampler* sampler = nullptr;  // null: no write is sampled
 
   // Whether a read may block the calling thread on disk. It must not on threads with peer traffic.

@@ -44,6 +44,9 @@ absl::StatusOr<kv::v1::BatchRequest> CheckedAsBatch(const kv::v1::TransactReques
 
 absl::Status CheckInKeyspace(const kv::v1::BatchRequest& batch, int position,
                              const kv::v1::Keyspace& keyspace) {
+  if (IsRedis(keyspace.policy())) {
+    return RequireNative(fmt::format("operations[{}].keyspace", position), keyspace);
+  }
   if (IsQuorum(keyspace)) {
     return MakeError(
         kv::v1::REASON_NEEDS_RAFT, kv::v1::OUTCOME_NOT_DONE,

@@ -94,7 +94,8 @@ class PageBuilder {
          .stored = {.version = record.version,
                     .value = std::string(request_.keys_only ? std::string_view() : record.value),
                     .expiry_us = record.expiry_us,
-                    .deleted = record.deleted}});
+                    .deleted = record.deleted,
+                    .value_bytes = record.value.size()}});
     return true;
   }
   // Returns true if the page should end. Call it after every kDeletedAtOnce skipped keys.
@@ -218,7 +219,11 @@ absl::StatusOr<std::optional<std::string>> DataStore::GetRecord(const std::strin
 absl::StatusOr<ExpiryRows> DataStore::ReadExpiryRows(ReplicaId replica,
                                                      const ExpiryQuery& query) const {
   ExpiryRows due;
-  RangeIterator it(db_.get(), RecordKindEnd(replica, RecordKind::kExpiry), rocksdb::ReadOptions());
+  due.next_due_us = query.before_us == 0 ? 0 : std::max(query.before_us, query.from_us);
+  RangeIterator it(db_.get(),
+                   query.before_us == 0 ? RecordKindEnd(replica, RecordKind::kExpiry)
+                                        : ExpiryKey(replica, due.next_due_us, ""),
+                   rocksdb::ReadOptions());
   for (it.Seek(ExpiryKey(replica, query.from_us, "")); it->Valid(); it->Next()) {
     ByteReader row(it.key().substr(kRecordPrefixSize));
     uint64_t due_us = 0;

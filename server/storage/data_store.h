@@ -48,7 +48,7 @@ struct StoredValue {
   uint64_t expiry_us = 0;  // 0: never
   bool deleted = false;    // ValueRecord::deleted
   Version follows{};       // NewValue::follows
-  size_t value_bytes = 0;  // the value's size, even if DataStore::GetWithPending omits the value
+  size_t value_bytes = 0;  // the value's size, even if the value is omitted
 };
 
 // The earliest rows of a replica's expiry index.
@@ -173,6 +173,8 @@ class DataStore {
   // Like Get, but returns kUnavailable rather than block on the disk.
   [[nodiscard]] absl::StatusOr<std::optional<StoredValue>> GetFromMemory(
       ReplicaId replica, std::string_view key) const;
+  [[nodiscard]] absl::StatusOr<std::optional<StoredValue>> GetFromMemory(
+      const DataSnapshot& snapshot, ReplicaId replica, std::string_view key) const;
   // Like Get, as if `pending` were applied. It omits a value larger than `value_bytes_max`.
   [[nodiscard]] absl::StatusOr<std::optional<StoredValue>> GetWithPending(
       ReplicaId replica, std::string_view key, const ApplyBatch& pending,
@@ -186,6 +188,8 @@ class DataStore {
     uint64_t from_us = 0;  // a lower bound on all rows, which avoids scanning deleted ones
     uint64_t through_us = 0;
     size_t rows_max = 0;
+    // If not 0, the search ends here, and this is `next_due_us` unless there is an earlier row.
+    uint64_t before_us = 0;
   };
   [[nodiscard]] absl::StatusOr<ExpiryRows> ReadExpiryRows(ReplicaId replica,
                                                           const ExpiryQuery& query) const;

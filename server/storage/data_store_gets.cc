@@ -72,6 +72,14 @@ absl::StatusOr<std::optional<StoredValue>> DataStore::GetFromMemory(ReplicaId re
   return GetBy(FromMemory(), replica, key);
 }
 
+absl::StatusOr<std::optional<StoredValue>> DataStore::GetFromMemory(const DataSnapshot& snapshot,
+                                                                    ReplicaId replica,
+                                                                    std::string_view key) const {
+  rocksdb::ReadOptions options = FromMemory();
+  options.snapshot = snapshot.snapshot_;
+  return GetBy(options, replica, key);
+}
+
 size_t DataStore::Prefetch(ReplicaId replica, std::string_view key) const {
   const auto stored = GetBy(rocksdb::ReadOptions(), replica, key, /*value_bytes_max=*/0);
   return stored.value_or(std::nullopt).value_or(StoredValue()).value_bytes;

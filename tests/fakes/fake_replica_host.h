@@ -162,6 +162,15 @@ class FakeReplicaHost final : public ReplicaHost {
     done(DigestAnswer());
   }
   void ReadChanges(Task read) override { read(); }
+  std::optional<ReplicaView> TryLeaseView(GroupId /*group*/) override { return std::nullopt; }
+  absl::StatusOr<ReplicaView> ViewAfter(const ReadAnswer& /*read*/) override {
+    return absl::UnimplementedError("the fake has no store");
+  }
+  void PostRead(GroupId /*group*/, bool /*slow*/, Task read) override { read(); }
+  absl::Status ReportUnreadable(GroupId /*group*/, ReplicaId /*replica*/,
+                                const absl::Status& why) override {
+    return why;
+  }
   void ReadPage(GroupId group, PageQuery query, CallOptions /*terms*/,
                 Callback<PageAnswer> done) override {
     ++page_reads;

@@ -94,7 +94,8 @@ def check_fetch_content(release: Path) -> None:
                       "-DQUORATE_URL=unused", without=NOT_FOR_CLIENT + ONLY_FOR_PROGRAMS)
     expect_client_alone(build)
     cache = (build / "CMakeCache.txt").read_text(encoding="utf-8")
-    expect(not re.search("JEMALLOC|HTTPLIB|CPACK_DEBIAN", cache), "nothing of kvd or of its packages is looked for")
+    expect(not re.search("JEMALLOC|HTTPLIB|QUORATE_LUA|CPACK_DEBIAN", cache),
+           "nothing of kvd or of its packages is looked for")
     expect_client_installed(build, build / "_deps" / "quorate-build", release)
 
 

@@ -6,11 +6,12 @@ from tidy_rules import cpp_source
 
 # Folders of server/, lowest first; what a folder that is not named holds belongs to the one around it. Files
 # directly in server/ form the layer on top.
-LAYERS = ("runtime", "options", "storage", "placement", "replication", "replication/applying",
-          "replication/snapshots", "replication/raft_groups", "replication/testing", "cluster/state",
-          "cluster/planning", "cluster", "exchange", "quorum", "maintenance", "watch", "entry", "service",
+LAYERS = ("runtime", "options", "storage", "placement", "redis", "redis/scripts", "replication",
+          "replication/applying", "replication/snapshots", "replication/raft_groups", "replication/testing",
+          "cluster/state", "cluster/planning", "cluster", "exchange", "quorum", "maintenance", "watch", "cache",
+          "redis/execution", "entry", "service",
           "service/forwarding", "service/guard", "transactions", "jobs", "jobs/backup", "jobs/copy", "admin", "front",
-          "front/grpc", "front/http")
+          "front/grpc", "front/http", "front/resp")
 
 # gRPC's types stay in adapters: files with `grpc` in their name in these folders, and nowhere else.
 GRPC_FOLDERS = ("common/", "proto/", "server/front/grpc/", "server/runtime/",

@@ -15,7 +15,7 @@ _FUNCTION = re.compile(r"^(?:\[\[nodiscard\]\] )?(?:inline |constexpr )*[A-Za-z_
 _MACRO = re.compile(r"^#define (QUORATE_\w+)", re.MULTILINE)
 # Somebody else's, or a forward one, will do.
 _DECLARED = re.compile(
-    r"\b(?:struct|class|enum class|enum|using|typename|concept) (?:[A-Z_]+(?:\([^)\n]*\))? )*(?:\w+::)*(\w+)"
+    r"\b(?:struct|class|enum class|enum|using|typename|concept)(?:\.\.\.)? (?:[A-Z_]+(?:\([^)\n]*\))? )*(?:\w+::)*(\w+)"
     r"|[\w>&*](?<!\breturn)(?<!\belse)(?<!\bnew) [&*]?(\w+)(?= ?[={;(,)])")
 _ENUM = re.compile(r"\benum\b[^{;]*\{([^}]*)\}")
 _NAME = re.compile(r"(?<![\w.])(?<!->)(?<!::)([A-Za-z_]\w*)\b")

@@ -28,7 +28,10 @@ struct Node {
 };
 
 enum class Replication : uint8_t { kDefault, kRaft, kQuorum };
-enum class Routing : uint8_t { kDefault, kTag, kWhole };
+// A keyspace with kRedis has one partition, and serves only Redis clients (kvd --resp). It needs
+// feature level 23 on all nodes.
+enum class Routing : uint8_t { kDefault, kTag, kWhole, kRedis };
+enum class ScriptUse : uint8_t { kDefault, kOn, kOff };
 // kBuffered acknowledges a write once it is in a majority's page caches. If a majority loses power,
 // recent writes are lost, and the partition stays down until it is recovered without them.
 enum class Durability : uint8_t { kDefault, kFsync, kBuffered };
@@ -40,6 +43,8 @@ enum class OnPartition : uint8_t { kDefault, kStrict, kSloppy };
 // clocks of the nodes that accepted them. kSiblings keeps both, until a writer that has read them
 // replaces them (WriteOptions::context).
 enum class Conflict : uint8_t { kDefault, kLww, kSiblings };
+// Which keys a cache evicts first: the least recently or the least frequently used.
+enum class Eviction : uint8_t { kDefault, kLru, kLfu };
 
 // A keyspace's settings, which place it on CAP/PACELC. Zero values mean the server's default.
 struct Policy {
@@ -70,6 +75,15 @@ struct Policy {
   // The keyspace gets more partitions by itself once its average one takes more than this on a
   // disk: at least 1 MiB. Needs feature level 20 on all nodes. Unset and zero are as for `changes`.
   std::optional<uint64_t> split_above_bytes{};
+  // With Routing::kRedis: whether Lua scripts may run. Only an admin of "*" can turn them on. Unset
+  // means off, except in Client::AlterKeyspace, where it keeps the current value.
+  std::optional<ScriptUse> scripts{};
+  // Makes a raft keyspace a cache, which deletes its coldest keys to stay within `budget_bytes`.
+  // It is fixed, and needs feature level 23 on all nodes. In Client::AlterKeyspace, each of these
+  // three keeps its current value if it is unset.
+  std::optional<Eviction> evict{};
+  std::optional<uint64_t> budget_bytes{};  // of keys and values; each partition gets an equal share
+  std::optional<bool> evict_only_ttl{};    // keys without a ttl are never evicted
 
   friend bool operator==(const Policy&, const Policy&) = default;
 };
@@ -93,6 +107,10 @@ struct PolicyKnobs {
   std::optional<std::chrono::milliseconds> ttl{};      // kNeverExpires removes it
   std::optional<std::chrono::milliseconds> changes{};  // zero turns it off
   std::optional<uint64_t> split_above_bytes{};         // likewise
+  std::optional<ScriptUse> scripts{};
+  std::optional<Eviction> evict{};
+  std::optional<uint64_t> budget_bytes{};
+  std::optional<bool> evict_only_ttl{};
 };
 
 // Applies `knobs` to `policy`. Setting `read` to a mode other than kBounded clears the bound,
@@ -225,6 +243,10 @@ struct ReplicaSize {
   uint64_t keys = 0;
   uint64_t bytes = 0;  // of keys and values
   bool exact = false;  // both were counted; else estimated from a sample
+  // Caches only: this replica's reads and evictions since its node started.
+  uint64_t hits = 0;
+  uint64_t misses = 0;
+  uint64_t evictions = 0;
 };
 
 struct ReplicaStatus {
@@ -450,10 +472,12 @@ struct RecoverClusterResult : Result {
 // These return what `<<` prints: kvctl's name for the value, or "default".
 std::string PrintedText(Replication replication);
 std::string PrintedText(Routing routing);
+std::string PrintedText(ScriptUse scripts);
 std::string PrintedText(Durability durability);
 std::string PrintedText(LeaseUse lease);
 std::string PrintedText(OnPartition on_partition);
 std::string PrintedText(Conflict conflict);
+std::string PrintedText(Eviction evict);
 std::string PrintedText(ReplicaRole role);
 std::string PrintedText(ClusterTaskKind kind);
 

@@ -23,6 +23,8 @@ struct PolicyExplanation {
   std::string expiry{};
   // How far back a watch can resume, and at what cost; empty if no changes are retained.
   std::string changes{};
+  // Which keys a cache deletes, and when; empty for other keyspaces.
+  std::string eviction{};
 };
 
 // A pure function of the policy; zero values are read as the server's defaults.

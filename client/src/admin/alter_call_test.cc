@@ -139,6 +139,10 @@ TEST_F(AlterCallTest, WhatIsNotNamedStaysWhicheverKnobIs) {
       {"staleness_bound_ms", {.staleness_bound_ms = 700}},
       {"on_partition", {.on_partition = OnPartition::kStrict}},
       {"conflict", {.conflict = Conflict::kLww}},
+      {"scripts", {.scripts = ScriptUse::kOn}},
+      {"evict", {.evict = Eviction::kLru}},
+      {"budget_bytes", {.budget_bytes = 4096}},
+      {"evict_only_ttl", {.evict_only_ttl = false}},
       {"ttl_ms", {.ttl = std::chrono::seconds(7)}},
       {"changes_ms", {.changes = std::chrono::seconds(8)}},
       {"split_above_bytes", {.split_above_bytes = 2 << 20}}};

@@ -2,6 +2,7 @@
 #include "client/src/admin/policy_knobs.h"
 
 #include "client/src/calls/write_validation.h"
+#include "common/text_parsing.h"
 #include "fmt/format.h"
 #include "proto/keyspace_settings.h"
 
@@ -174,6 +175,12 @@ PolicyExplanation Explain(const Policy& policy) {
         "a write that names no ttl expires after {}, {}", TtlInWords(ttl),
         quorum ? "by the wall clocks of the nodes, which must agree to within 1 s"
                : "whatever wall clocks say; later where its partition was down meanwhile");
+  }
+  if (policy.evict.value_or(Eviction::kDefault) != Eviction::kDefault) {
+    out.eviction = fmt::format("it is a cache: above {}, it deletes the least {} used keys{}",
+                               SizeText(policy.budget_bytes.value_or(0)),
+                               policy.evict == Eviction::kLfu ? "frequently" : "recently",
+                               policy.evict_only_ttl.value_or(false) ? " that have a ttl" : "");
   }
   if (policy.changes && policy.changes->count() > 0) {
     out.changes = fmt::format(

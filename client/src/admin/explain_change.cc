@@ -6,6 +6,7 @@
 
 #include "client/src/admin/policy_knobs.h"
 #include "client/src/calls/write_validation.h"
+#include "common/text_parsing.h"
 #include "fmt/format.h"
 #include "proto/keyspace_settings.h"
 #include "quorate/explain.h"
@@ -63,6 +64,10 @@ std::vector<std::pair<uint64_t, std::string>> PromisesOf(const Policy& policy) {
       {fsync ? 1 : 0, "an acknowledged write survives power loss of all machines at once"},
       {bytes, fmt::format("values may have {} bytes", bytes)},
       PromiseToKeep(policy),
+      {policy.budget_bytes.value_or(0),
+       fmt::format("the cache keeps up to {}", SizeText(policy.budget_bytes.value_or(0)))},
+      {policy.evict_only_ttl.value_or(false) ? 1 : 0, "a key without a ttl is never evicted"},
+      {policy.scripts == ScriptUse::kOn ? 1 : 0, "Redis clients may run Lua scripts"},
       {changes_ms,
        fmt::format("a watch can go on from a token that is up to {} old", TtlInWords(changes))},
       {UINT64_MAX - changes_ms,

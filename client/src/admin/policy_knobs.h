@@ -30,6 +30,10 @@ void ForEachPolicyMember(Visit visit) {
   visit("ttl_ms", &Policy::ttl, &PolicyKnobs::ttl);
   visit("changes_ms", &Policy::changes, &PolicyKnobs::changes);
   visit("split_above_bytes", &Policy::split_above_bytes, &PolicyKnobs::split_above_bytes);
+  visit("scripts", &Policy::scripts, &PolicyKnobs::scripts);
+  visit("evict", &Policy::evict, &PolicyKnobs::evict);
+  visit("budget_bytes", &Policy::budget_bytes, &PolicyKnobs::budget_bytes);
+  visit("evict_only_ttl", &Policy::evict_only_ttl, &PolicyKnobs::evict_only_ttl);
 }
 
 void SetKnob(std::string_view name, uint64_t value, PolicyKnobs* knobs);

@@ -16,6 +16,8 @@ namespace {
 using kv::v1::KeyspacePolicy;
 using Alter = KeyspaceSetting::Alter;
 
+constexpr uint64_t kBudgetBytesMin = 1024;
+
 absl::Status CheckQuorum(const KeyspacePolicy& policy, std::string_view field,
                          kv::v1::QuorumSize size) {
   const uint32_t owners = OwnersIn(size, policy.replicas());
@@ -72,6 +74,23 @@ absl::Status CheckQuorumKeyspace(const KeyspacePolicy& policy) {
   return absl::OkStatus();
 }
 
+absl::Status CheckCacheSettings(const KeyspacePolicy& policy) {
+  if (!IsCache(policy)) {
+    return policy.budget_bytes() == 0 && !policy.evict_only_ttl()
+               ? absl::OkStatus()
+               : InvalidField(
+                     policy.evict_only_ttl() ? "policy.evict_only_ttl" : "policy.budget_bytes",
+                     "is for caches, which are created with evict = lru or lfu");
+  }
+  if (policy.replication() == kv::v1::REPLICATION_QUORUM) {
+    return InvalidField("policy.evict", "needs replication = raft; repair would undo evictions");
+  }
+  return policy.budget_bytes() >= kBudgetBytesMin
+             ? absl::OkStatus()
+             : InvalidField("policy.budget_bytes",
+                            "a cache needs a budget of at least 1 KiB, such as --budget 10GiB");
+}
+
 // Checks the rules that a row of the table cannot express.
 absl::Status CheckCombination(const KeyspacePolicy& policy) {
   const uint32_t partitions = policy.partitions();
@@ -91,6 +110,36 @@ absl::Status CheckCombination(const KeyspacePolicy& policy) {
 
 std::string PathOf(const KeyspaceSetting& setting) {
   return fmt::format("policy.{}", setting.name);
+}
+
+// Sets the defaults that depend on routing = redis, and checks what it needs and rules out.
+absl::Status CompleteRedisSettings(KeyspacePolicy* policy) {
+  if (!IsRedis(*policy)) {
+    if (policy->scripts() == kv::v1::SCRIPT_USE_OFF) {
+      policy->clear_scripts();
+    }
+    return policy->scripts() == kv::v1::SCRIPT_USE_ON
+               ? InvalidField("policy.scripts", "needs routing = redis")
+               : absl::OkStatus();
+  }
+  if (policy->replication() == kv::v1::REPLICATION_QUORUM) {
+    return InvalidField("policy.replication",
+                        "must be raft with routing = redis, because a leader runs the commands");
+  }
+  if (policy->partitions() > 1) {
+    return InvalidField("policy.partitions",
+                        "must be 1 with routing = redis, because a command may touch any key");
+  }
+  for (const KeyspaceSetting& setting : KeyspaceSettings()) {
+    if (setting.for_redis == KeyspaceSetting::ForRedis::kNever && setting.Get(*policy) != 0) {
+      return InvalidField(PathOf(setting), "cannot be used with routing = redis");
+    }
+  }
+  policy->set_partitions(1);
+  if (policy->scripts() == kv::v1::SCRIPT_USE_UNSPECIFIED) {
+    policy->set_scripts(kv::v1::SCRIPT_USE_OFF);
+  }
+  return absl::OkStatus();
 }
 
 // Sets the default where the setting has no value, and checks the value otherwise.
@@ -153,7 +202,7 @@ absl::StatusOr<KeyspacePolicy> CompletePolicy(const KeyspacePolicy& asked) {
   // This also runs on every node when a change is applied: defaults or checks that differ between
   // two versions of the program would leave two cluster states.
   KeyspacePolicy policy = asked;
-  absl::Status status;
+  absl::Status status = CompleteRedisSettings(&policy);
   for (const KeyspaceSetting& setting : KeyspaceSettings()) {
     status.Update(CompleteSetting(setting, &policy));
   }
@@ -161,6 +210,7 @@ absl::StatusOr<KeyspacePolicy> CompletePolicy(const KeyspacePolicy& asked) {
   if (policy.read() == kv::v1::READ_MODE_BOUNDED && policy.staleness_bound_ms() == 0) {
     policy.set_staleness_bound_ms(kStalenessBoundMsDefault);
   }
+  status.Update(CheckCacheSettings(policy));
   status.Update(CheckCombination(policy));
   status.Update(CheckTtl("policy.ttl_ms", policy.ttl_ms(), policy));
   return status.ok() ? absl::StatusOr<KeyspacePolicy>(policy) : status;

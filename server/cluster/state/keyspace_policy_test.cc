@@ -9,6 +9,7 @@
 #include "gtest/gtest.h"
 #include "proto/error_detail.h"
 #include "server/cluster/state/state_lookup.h"
+#include "server/replication/feature_level.h"
 
 namespace quorate {
 namespace {
@@ -181,6 +182,50 @@ TEST(KeyspacePolicyTest, Names) {
         std::string(65, 'x'), std::string("\xc3\xa4")}) {
     EXPECT_FALSE(CheckKeyspaceName("name", bad).ok()) << bad;
   }
+}
+
+KeyspacePolicy RedisPolicyWith(std::string_view setting, uint64_t value) {
+  KeyspacePolicy policy;
+  policy.set_routing(kv::v1::ROUTING_REDIS);
+  KeyspaceSettingNamed(setting).Set(value, &policy);
+  return policy;
+}
+
+TEST(KeyspacePolicyTest, ARedisKeyspaceIsOneRaftPartition) {
+  EXPECT_EQ(CompletePolicy(RedisPolicyWith("partitions", 0))->partitions(), 1U);
+  for (const auto& [setting, value] :
+       std::vector<std::pair<std::string, uint64_t>>{{"replication", kv::v1::REPLICATION_QUORUM},
+                                                     {"partitions", 16},
+                                                     {"ttl_ms", 1000},
+                                                     {"changes_ms", 1000},
+                                                     {"split_above_bytes", 1 << 30},
+                                                     {"scripts", 3}}) {
+    EXPECT_THAT(std::string(CompletePolicy(RedisPolicyWith(setting, value)).status().message()),
+                testing::HasSubstr("policy." + setting));
+  }
+}
+
+TEST(KeyspacePolicyTest, ScriptsAreOffByDefaultAndDuringAChange) {
+  const KeyspacePolicy off = *CompletePolicy(RedisPolicyWith("scripts", 0));
+  KeyspacePolicy on = *CompletePolicy(RedisPolicyWith("scripts", kv::v1::SCRIPT_USE_ON));
+  EXPECT_EQ(StricterOf(off, on).scripts(), kv::v1::SCRIPT_USE_OFF);
+  EXPECT_EQ(StricterOf(on, off).scripts(), kv::v1::SCRIPT_USE_OFF);
+  on.clear_routing();
+  EXPECT_FALSE(CompletePolicy(on).ok());
+}
+
+TEST(KeyspacePolicyTest, AReleasedClientKeepsRedisRoutingAndScripts) {
+  const KeyspacePolicy current = *CompletePolicy(RedisPolicyWith("scripts", kv::v1::SCRIPT_USE_ON));
+  KeyspacePolicy asked;
+  KeepMissingSettings(current, &asked);
+  EXPECT_TRUE(SamePolicy(current, CompletePolicy(asked).value_or(KeyspacePolicy())));
+}
+
+TEST(KeyspacePolicyTest, RedisRoutingAloneNeedsItsFeatureLevel) {
+  internal::v1::ClusterCommand command;
+  *command.mutable_create_keyspace()->mutable_keyspace()->mutable_policy() =
+      RedisPolicyWith("partitions", 1);
+  EXPECT_EQ(FeatureLevelOf(command), kRedisFrom);
 }
 
 }  // namespace

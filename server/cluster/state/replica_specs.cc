@@ -117,6 +117,18 @@ uint64_t ChangesMsOf(const kv::v1::Keyspace& keyspace, bool has_hidden_copy) {
   return std::max(keyspace.policy().changes_ms(), is_read ? kBackupKeepMs : 0);
 }
 
+CacheSpec CacheSpecOf(const kv::v1::Keyspace& keyspace) {
+  const kv::v1::KeyspacePolicy& policy = keyspace.policy();
+  if (!IsCache(policy)) {
+    return {};
+  }
+  return {.share_bytes = std::max<uint64_t>(policy.budget_bytes() / policy.partitions(), 1),
+          .by_frequency = policy.evict() == kv::v1::EVICTION_LFU,
+          .only_ttl = policy.evict_only_ttl(),
+          .is_redis = IsRedis(policy),
+          .is_hidden = IsHidden(keyspace)};
+}
+
 ReplicaSpec HintSpecOf(NodeId node_id) {
   ReplicaSpec spec;
   spec.owner = true;
@@ -195,6 +207,7 @@ std::vector<ReplicaSpec> SpecsOf(const internal::v1::ClusterState& state, NodeId
         spec.was_buffered =
             IsBuffered(keyspace.change().from()) && !keyspace.change().catching_up();
         spec.routing = RoutingRuleOf(keyspace);
+        spec.cache = CacheSpecOf(keyspace);
         specs.push_back(std::move(spec));
       }
     }

@@ -1,7 +1,5 @@
 #include "server/front/http/http_connection.h"
 
-#include <fmt/format.h>
-#include <netdb.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <poll.h>
@@ -14,6 +12,7 @@
 
 #include "server/front/credentials.h"
 #include "server/front/http/http_head.h"
+#include "server/front/peer_name.h"
 #include "server/runtime/tls/node_tls.h"
 
 namespace quorate {
@@ -23,20 +22,6 @@ namespace {
 constexpr size_t kBufferBytes = size_t{16} << 10;
 static_assert(kBufferBytes >= TlsSocket::kRecordBytesMax);
 
-std::string PeerOfDescriptor(int descriptor) {
-  sockaddr_storage storage{};
-  auto* const address = reinterpret_cast<sockaddr*>(&storage);
-  socklen_t size = sizeof(storage);
-  char host[NI_MAXHOST];
-  char port[NI_MAXSERV];
-  if (getpeername(descriptor, address, &size) != 0 ||
-      getnameinfo(address, size, host, sizeof(host), port, sizeof(port),
-                  NI_NUMERICHOST | NI_NUMERICSERV) != 0) {
-    return "http";
-  }
-  return fmt::format("http:{}:{}", static_cast<const char*>(host), static_cast<const char*>(port));
-}
-
 }  // namespace
 
 HttpConnection::HttpConnection(int descriptor, const Clock* clock,
@@ -44,7 +29,7 @@ HttpConnection::HttpConnection(int descriptor, const Clock* clock,
     : descriptor_(descriptor),
       clock_(clock),
       timeouts_(std::move(timeouts)),
-      peer_(PeerOfDescriptor(descriptor)),
+      peer_(PeerName("http", descriptor)),
       port_(port),
       knows_kind_(ModeOf(port.tls) == TlsMode::kOff) {
   // The timeout inherited from the listener would drop a paused reader long before HttpTimeouts.

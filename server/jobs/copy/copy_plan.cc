@@ -150,7 +150,7 @@ std::vector<std::string> PartitionAdvice(const internal::v1::ClusterState& state
     const KeyspacePolicy& policy = keyspace.policy();
     const uint64_t bytes =
         IsHidden(keyspace) || keyspace.has_copy() ? 0 : DiskBytesOf(keyspace, nodes);
-    if (bytes < kSpreadFromBytes) {
+    if (bytes < kSpreadFromBytes || IsRedis(policy)) {
       continue;
     }
     const uint32_t by_size =

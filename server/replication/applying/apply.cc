@@ -8,6 +8,7 @@
 
 #include "common/burst.h"
 #include "fmt/format.h"
+#include "server/replication/applying/effects_check.h"
 #include "server/replication/applying/prefetch.h"
 #include "server/replication/applying/recovery.h"
 #include "server/replication/applying/rewrites.h"
@@ -40,7 +41,8 @@ std::vector<T> SplitOff(std::vector<T>& all, ptrdiff_t kept) {
   return rest;
 }
 
-void SetPosition(const ReplicaState& replica, absl::StatusOr<WriteAnswer>& answer) {
+void SetPosition(const ReplicaState& replica, const WriteRequest& write,
+                 absl::StatusOr<WriteAnswer>& answer) {
   if (!answer.ok()) {
     return;
   }
@@ -49,6 +51,7 @@ void SetPosition(const ReplicaState& replica, absl::StatusOr<WriteAnswer>& answe
   answer->group = replica.group();
   answer->era = position.era;
   answer->partition_version = replica.LastVersion();
+  answer->time_zero = write.counted_until - std::chrono::microseconds(replica.meta().age_us());
 }
 
 FeedHead FeedHeadOf(const ReplicaState& replica) {
@@ -279,6 +282,9 @@ void Applier::InstallSnapshot(ApplyWork& work) {
     PoisonStore(status);
     return;
   }
+  if (replica.is_cache()) {
+    context_->caches->OnReplaced(replica.group());
+  }
   context_->metrics.snapshots_installed.Add();
   LogInfo("replica/snapshot_installed",
           {{"group", replica.group().value()}, {"index", replica.meta().applied_index()}});
@@ -330,7 +336,7 @@ void Applier::TakeOutcome(std::span<const std::shared_ptr<WriteRequest>> writes,
   }
   for (const std::shared_ptr<WriteRequest>& write : writes) {
     answers_.push_back({.request = write, .answer = write->PartOf(outcome.answer)});
-    SetPosition(*work.replica, answers_.back().answer);
+    SetPosition(*work.replica, *write, answers_.back().answer);
   }
 }
 
@@ -448,6 +454,10 @@ bool Applier::Commit() {
     }
     slot->closed = replica->IsClosed();
     slot->applied.Publish(replica->Position());
+    if (replica->is_cache()) {
+      context_->caches->OnApplied(replica->group(), {.keys = replica->meta().cached_keys(),
+                                                     .bytes = replica->meta().cached_bytes()});
+    }
   }
   in_batch_.clear();
   const Burst burst;
@@ -549,7 +559,8 @@ void Applier::Notify(ApplyWork& work, Notices* notices) {
   if (GroupSlot* const slot = context_->directory.Find(work.replica->group())) {
     if (const uint64_t due_us = work.replica->meta().next_due_us();
         due_us != 0 && !work.replica->IsBeingLoaded() && !work.replica->IsClosed()) {
-      due_at = slot->time_zero.load(std::memory_order_relaxed) + std::chrono::microseconds(due_us);
+      due_at = slot->time_zero.load(std::memory_order_relaxed) +
+               std::chrono::microseconds(due_us + ExpiryLagUsOf(work.replica->meta()));
     }
     slot->stats.due_at.store(due_at.value_or(MonotonicTime::max()), std::memory_order_relaxed);
     slot->stats.request_rows.store(work.replica->deduplication_rows(), std::memory_order_relaxed);

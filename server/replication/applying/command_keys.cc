@@ -54,6 +54,20 @@ CommandKeys KeysReadBy(const internal::v1::Command& command, bool with_plain_put
   return keys;
 }
 
+CommandKeys KeysReadInCacheBy(const internal::v1::Command& command) {
+  CommandKeys keys = KeysReadBy(command, /*with_plain_puts=*/true);
+  const auto add = [&keys](const auto& records) {
+    for (const auto& record : records) {
+      keys.push_back(record.key());
+    }
+  };
+  add(command.load().records());
+  add(command.copy().records());
+  add(command.effects().records());
+  add(command.evict().victims());
+  return keys;
+}
+
 bool StoresValue(const internal::v1::Command& command) {
   const auto merges_value = [](const internal::v1::MergeCommand& merge) {
     constexpr size_t kSiblingTombstoneBytesMax = 1024;
@@ -68,6 +82,7 @@ bool StoresValue(const internal::v1::Command& command) {
          (command.has_merge() && merges_value(command.merge())) ||
          std::ranges::any_of(command.merges().merges(), merges_value) ||
          (command.has_sibling_write() && !command.sibling_write().deleted()) ||
+         (command.has_effects() && !command.effects().adds_no_data()) ||
          !command.load().records().empty() || !command.copy().records().empty();
 }
 

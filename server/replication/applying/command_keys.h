@@ -15,6 +15,8 @@ using CommandKeys = absl::InlinedVector<std::string_view, 1>;
 // An unconditional put reads nothing, unless overdue records must be removed first; pass
 // `with_plain_puts` then. The keys of an ExpireCommand are in the store, and are not listed.
 [[nodiscard]] CommandKeys KeysReadBy(const internal::v1::Command& command, bool with_plain_puts);
+// In a cache, a command also reads each key that it writes, loads or evicts.
+[[nodiscard]] CommandKeys KeysReadInCacheBy(const internal::v1::Command& command);
 
 [[nodiscard]] std::string_view KeyOfStep(const internal::v1::BatchStep& step);
 // Returns false for gets and checks.

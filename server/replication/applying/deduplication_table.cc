@@ -16,7 +16,7 @@ DeduplicationTable::DeduplicationTable(const Bounds& bounds, EvictedTimes forgot
 
 size_t DeduplicationTable::AnswerBytes(const AppliedResult& answer) {
   constexpr size_t kStepBytes = 64;  // about what a step without a value takes
-  size_t bytes = 0;
+  size_t bytes = answer.response().size();
   for (const AppliedResult& step : answer.steps()) {
     bytes += kStepBytes + step.value().size();
   }
@@ -41,6 +41,9 @@ AppliedResult DeduplicationTable::AnswerOf(const Row& row) {
   AppliedResult answer;
   if (row.has_version) {
     answer.set_version(row.version.data(), row.version.size());
+  }
+  if (row.response_bytes != 0) {
+    answer.set_response(row.version.data(), row.response_bytes);
   }
   answer.set_condition_false(row.condition_false);
   answer.set_existed(row.existed);
@@ -81,9 +84,13 @@ void DeduplicationTable::InsertOne(const RequestRow& from, uint64_t record, uint
   row.number = answer.number();
   row.not_a_number = answer.not_a_number();
   row.number_overflow = answer.number_overflow();
-  if (answer.steps_size() > 0 || answer.answer_too_large() || answer.absent()) {
+  if (answer.steps_size() > 0 || answer.answer_too_large() || answer.absent() ||
+      answer.response().size() > row.version.size()) {
     row.whole = std::make_unique<AppliedResult>(answer);
     bytes_ += AnswerBytes(answer);
+  } else {
+    row.response_bytes =
+        static_cast<uint8_t>(answer.response().copy(row.version.data(), row.version.size()));
   }
   number_of_[row.key] = first_number_ + rows_.size();
   rows_.push_back(std::move(row));

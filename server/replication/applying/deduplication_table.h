@@ -52,7 +52,7 @@ class DeduplicationTable {
   // Returns whether the client id has 16 bytes. Any other id is treated as absent.
   [[nodiscard]] static bool IsValid(const kv::v1::RequestId& id);
 
-  // Returns the size that counts towards `bytes_max`: 0 for an answer without steps. Every build
+  // Returns the size that counts towards `bytes_max`: that of steps and Redis replies. Every build
   // must compute the same, so that replicas evict the same rows.
   [[nodiscard]] static size_t AnswerBytes(const internal::v1::AppliedResult& answer);
 
@@ -118,7 +118,8 @@ class DeduplicationTable {
     uint64_t applied_at_age_us = 0;
     uint64_t index = 0;
     uint64_t record = 0;
-    std::array<char, 16> version{};
+    std::array<char, 16> version{};  // or a short AppliedResult.response
+    uint8_t response_bytes = 0;
     bool has_version = false;
     bool condition_false = false;
     bool existed = false;

@@ -26,16 +26,21 @@ absl::StatusOr<uint64_t> ExpiryIndex::Expire(uint32_t rows_max) const {
   if (*data_.next_due_us == 0) {
     return 0;
   }
+  const uint64_t before_us = data_.cache == nullptr ? 0 : data_.cache->search_before_us();
   ASSIGN_OR_RETURN(const auto due, data_.store.ReadExpiryRows(
                                        data_.replica, {.from_us = *data_.next_due_us,
                                                        .through_us = data_.age_us,
-                                                       .rows_max = std::min(rows_max, kRowsMax)}));
+                                                       .rows_max = std::min(rows_max, kRowsMax),
+                                                       .before_us = before_us}));
   std::vector<bool> goes;  // of the rows that are taken
   // Each key is read once: one that was written a thousand times has as many rows.
   std::map<std::string_view, uint64_t> expiries;
   for (size_t bytes = 0; goes.size() < due.rows.size() && bytes < kValueBytesMax;) {
     const ExpiryRows::Row& row = due.rows[goes.size()];
     const auto [expiry, is_new] = expiries.try_emplace(row.key, 0);
+    if (data_.cache != nullptr) {
+      RETURN_IF_ERROR(data_.cache->Load(row.key));
+    }
     if (is_new) {
       ASSIGN_OR_RETURN(const auto stored, data_.Read(row.key, 0));
       const StoredValue record = stored.value_or(StoredValue());

@@ -13,7 +13,7 @@ namespace quorate {
 // Indexes the records of a raft replica by expiry time. Rows sort by due time, then key. A row
 // stays until it is due, even if its record is overwritten or deleted. So a put need not read the
 // old value, and commands never scan over deleted rows. A row that no longer matches its record's
-// due time is simply dropped.
+// due time is simply dropped. Only caches delete such rows at once (cache_ledger.h).
 //
 // Removing many records takes time, so overdue ones are hidden first. Reads treat records due by
 // ReplicaMeta.expired_through_us as absent, and a command first removes those among its own keys.
@@ -22,7 +22,8 @@ namespace quorate {
 // comes back when the lock is removed (transaction_writes.h).
 //
 // Invariants: every expiring record that is not locked has a row for its due time, and
-// `*data.next_due_us` is the first row's time. The object lives for one entry, on the apply loop.
+// `*data.next_due_us` is the first row's time, or in a cache no later than that. The object lives
+// for one entry, on the apply loop.
 class ExpiryIndex {
  public:
   // Limits on the rows that one command processes, and on the value bytes that it reads for them.

@@ -22,7 +22,8 @@ class KeyRead {
         replica_(replica.replica()),
         position_(replica.Position()),
         last_version_(replica.LastVersion()),
-        expired_through_us_(replica.meta().expired_through_us()) {}
+        expired_through_us_(replica.meta().expired_through_us()),
+        is_cache_(replica.is_cache()) {}
 
   // Notes which keys are locked. Returns the intent that a linearizable read must wait for: its
   // transaction may have committed, and be visible in other partitions.
@@ -101,11 +102,15 @@ class KeyRead {
     if (!answers_.empty() && bytes_ > request_->get_many()->bytes_max) {
       return false;
     }
+    if (is_cache_ && !key.empty() && !request_->sampled()) {
+      context_->caches->OnRead(request_->group(), key, answer.found);
+    }
     answer.applied_index = position_.index;
     answer.era = position_.era;
     answer.group = request_->group();
     answer.partition_version = last_version_;
     answer.has_intent = has_intent_;
+    answer.replica = replica_;
     answer.ttl_ms = context_->TtlMsIn(answer.group, answer.expiry_us);
     answers_.push_back(std::move(answer));
     return true;
@@ -118,6 +123,7 @@ class KeyRead {
   LogPosition position_;
   Version last_version_;
   uint64_t expired_through_us_;
+  bool is_cache_;
   std::vector<bool> locked_;  // for each key; empty if the replica has no locks
   bool has_intent_ = false;
   std::vector<ReadAnswer> answers_;  // of the first keys

@@ -1,5 +1,7 @@
 #include "server/replication/applying/key_writes.h"
 
+#include <vector>
+
 #include "common/check.h"
 #include "common/status_macros.h"
 #include "common/stored_number.h"
@@ -186,6 +188,41 @@ AppliedResult KeyWrites::Write(const TouchCommand& command, const Current& curre
                 .value = current.value ? *current.value : std::string_view(),
                 .expiry_us = ScheduleExpiry(command.key(), command.ttl_ms())},
                after, /*is_touch=*/true);
+}
+
+void KeyWrites::Write(const internal::v1::EffectsCommand::Record& record, uint64_t stamp) const {
+  if (!record.has_value()) {
+    data_.Remove(record.key());
+    data_.RecordChange(kv::v1::WATCH_EVENT_KIND_DELETE, record.key(), stamp);
+    return;
+  }
+  if (!record.keeps_due()) {
+    ExpiryIndex(data_).Add(record.due_us(), record.key());
+  }
+  Store(record.key(),
+        {.version = Version::Make(data_.era, stamp),
+         .value = record.value(),
+         .expiry_us = record.due_us()},
+        /*after=*/nullptr);
+}
+
+absl::StatusOr<AppliedResult> KeyWrites::Evict(const internal::v1::EvictCommand& command) const {
+  std::vector<std::string_view> unchanged;
+  for (const internal::v1::EvictCommand::Victim& victim : command.victims()) {
+    ASSIGN_OR_RETURN(const auto read, data_.Read(victim.key(), 0));
+    const std::optional<StoredValue>& found = read;
+    if (found && found->version.view() == victim.version() && found->expiry_us == victim.due_us() &&
+        !data_.IsLocked(victim.key())) {
+      unchanged.push_back(victim.key());
+    }
+  }
+  for (const std::string_view key : unchanged) {
+    data_.Remove(key);
+    data_.RecordChange(kv::v1::WATCH_EVENT_KIND_EXPIRE, key);
+  }
+  AppliedResult result;
+  result.set_number(static_cast<int64_t>(unchanged.size()));
+  return result;
 }
 
 uint64_t KeyWrites::Load(const kv::v1::StoredRecord& record) const {

@@ -98,8 +98,13 @@ class KeyWrites {
                                     const Current& current, uint64_t stamp,
                                     Current* after = nullptr) const;
 
+  // Stores or removes a record that a Redis command has written.
+  void Write(const internal::v1::EffectsCommand::Record& record, uint64_t stamp) const;
   // Stores or removes a restored record. Returns its stamp, which it keeps.
   [[nodiscard]] uint64_t Load(const kv::v1::StoredRecord& record) const;
+  // An error comes from the store and changes nothing.
+  [[nodiscard]] absl::StatusOr<internal::v1::AppliedResult> Evict(
+      const internal::v1::EvictCommand& command) const;
 
  private:
   // Adds the key to the expiry index and returns its due time.

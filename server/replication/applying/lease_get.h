@@ -41,6 +41,9 @@ inline std::optional<ReadAnswer> LeaseGet(HostContext& context, GroupId group,
     return std::nullopt;  // only the apply loop knows whether it is hidden yet
   }
   context.metrics.reads_by_lease.Add();
+  if (slot->is_cache && !key.empty()) {
+    context.caches->OnRead(group, key, answer.found);
+  }
   answer.applied_index = read->first.index;
   answer.group = group;
   answer.ttl_ms = context.TtlMsIn(group, answer.expiry_us);

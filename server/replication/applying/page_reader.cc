@@ -61,11 +61,8 @@ PageAnswer AnswerOfPage(const HostContext& context, DataPage page, GroupId group
 
 void RefuseUnreadable(HostContext& context, ReplicaId replica, const absl::Status& why,
                       ReadRequest* read) {
-  const std::string message(why.message());
-  if (context.damaged.AddIfDamage(read->group(), {.replica = replica}, why)) {
-    LogError("replica/damaged", {{"group", read->group().value()}, {"error", message}});
-  }
-  read->Refuse({.reason = kv::v1::REASON_CORRUPT, .message = message});
+  context.NoteUnreadable(read->group(), replica, why);
+  read->Refuse({.reason = kv::v1::REASON_CORRUPT, .message = std::string(why.message())});
 }
 
 void PageReader::Add(Work work) {

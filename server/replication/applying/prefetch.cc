@@ -22,7 +22,8 @@ constexpr size_t kEntriesMax = 4 * kPrefetchKeysMax;
 
 // Returns the keys of the first rows that are due. An error is left for applying to find.
 std::vector<std::string> KeysDue(const DataStore& data, ReplicaId replica,
-                                 const DataStore::ExpiryQuery& query) {
+                                 DataStore::ExpiryQuery query) {
+  query.before_us = query.through_us + 1;
   std::vector<std::string> keys;
   if (query.from_us != 0) {
     ExpiryRows due = data.ReadExpiryRows(replica, query).value_or(ExpiryRows());
@@ -40,6 +41,7 @@ class Prefetch : public std::enable_shared_from_this<Prefetch> {
            absl::AnyInvocable<void(raft::LogIndex)> done)
       : context_(context),
         replica_(replica.replica()),
+        is_cache_(replica.is_cache()),
         queue_(context->QueueOf(ReaderPool::Kind::kPrefetches, replica.group())),
         due_{.from_us = replica.meta().next_due_us(), .through_us = replica.meta().age_us()},
         done_(std::move(done)) {}
@@ -65,7 +67,9 @@ class Prefetch : public std::enable_shared_from_this<Prefetch> {
   void AddCommand(const Command& command, raft::LogIndex index) {
     due_.through_us += command.elapsed_us();
     const bool any_due = HasExpired(due_.from_us, due_.through_us);
-    for (const std::string_view key : KeysReadBy(command, /*with_plain_puts=*/any_due)) {
+    for (const std::string_view key : is_cache_
+                                          ? KeysReadInCacheBy(command)
+                                          : KeysReadBy(command, /*with_plain_puts=*/any_due)) {
       AddKey(key, index);
     }
     if (command.has_expire()) {
@@ -108,6 +112,7 @@ class Prefetch : public std::enable_shared_from_this<Prefetch> {
 
   HostContext* const context_;
   const ReplicaId replica_;
+  const bool is_cache_;
   const ReaderPool::Queue queue_;
   // Only the first task changes these three.
   DataStore::ExpiryQuery due_;
@@ -129,7 +134,10 @@ bool NeedsPrefetch(const DataStore& data, const ReplicaState& replica, const Com
     return !data.IsInMemory(replica.replica(), key, batch);
   };
   if (!command.has_expire()) {
-    return std::ranges::any_of(KeysReadBy(command, replica.FindsOverdue(command)), is_cold);
+    return std::ranges::any_of(replica.is_cache()
+                                   ? KeysReadInCacheBy(command)
+                                   : KeysReadBy(command, replica.FindsOverdue(command)),
+                               is_cold);
   }
   // The previous ExpireCommand has read the first of these rows, so they are usually cached.
   return std::ranges::any_of(KeysDue(data, replica.replica(),
@@ -158,10 +166,12 @@ void StartJoin(HostContext* context, const ApplyWork& work,
   context->readers->Post(
       context->QueueOf(ReaderPool::Kind::kPrefetches, work.replica->group()),
       [context, log = work.log, replica = work.replica->replica(), last = work.entries.front(),
-       done = std::move(done)]() mutable {
+       is_cache = work.replica->is_cache(), done = std::move(done)]() mutable {
         auto joined = std::make_unique<JoinedCommand>(JoinChunks(*log, last));
         size_t bytes = 0;
-        for (const std::string_view key : KeysReadBy(joined->command, /*with_plain_puts=*/false)) {
+        for (const std::string_view key :
+             is_cache ? KeysReadInCacheBy(joined->command)
+                      : KeysReadBy(joined->command, /*with_plain_puts=*/false)) {
           bytes += bytes < kPrefetchBytesMax ? context->data->Prefetch(replica, key) : 0;
         }
         done(std::move(joined));

@@ -9,6 +9,7 @@
 #include "absl/status/statusor.h"
 #include "common/routing_key.h"
 #include "raft/types.h"
+#include "server/replication/applying/cache_ledger.h"
 #include "server/replication/applying/transaction_table.h"
 #include "server/storage/apply_batch.h"
 #include "server/storage/data_store.h"
@@ -29,6 +30,7 @@ struct ReplicaData {
   bool keeps_changes = false;                  // `changes` goes to the store, where backups read it
   uint64_t term = 0;                           // of the entry
   const TransactionTable* transactions = nullptr;  // null: nothing is locked
+  CacheLedger* cache = nullptr;                    // null: the keyspace is not a cache
 
   [[nodiscard]] bool IsLocked(std::string_view key) const {
     return transactions != nullptr && transactions->IsLocked(key);
@@ -49,6 +51,9 @@ struct ReplicaData {
   // Fills in `value.key_hash` itself.
   void Put(std::string_view key, NewValue value) const {
     value.key_hash = RoutingHash(RoutingKey(key, routing));
+    if (cache != nullptr) {
+      cache->Count(key, &value);
+    }
     batch->PutValue(replica, key, value);
   }
   // Records a change to a key for watches, backups and copies, and returns it for the caller to
@@ -64,7 +69,12 @@ struct ReplicaData {
     change->set_stamp(stamp);
     return change;
   }
-  void Remove(std::string_view key) const { batch->DeleteValue(replica, key); }
+  void Remove(std::string_view key) const {
+    if (cache != nullptr) {
+      cache->Count(key, nullptr);
+    }
+    batch->DeleteValue(replica, key);
+  }
 };
 
 }  // namespace quorate

@@ -10,6 +10,7 @@
 #include "proto/error_detail.h"
 #include "server/replication/applying/batch_writes.h"
 #include "server/replication/applying/change_history.h"
+#include "server/replication/applying/effects_check.h"
 #include "server/replication/applying/expiry_index.h"
 #include "server/replication/applying/key_writes.h"
 #include "server/replication/applying/request.h"
@@ -60,7 +61,8 @@ uint64_t HiddenThrough(const internal::v1::ReplicaMeta& meta, const Command& com
   if (command.feature_level() < kOverdueHiddenFrom) {
     return meta.expired_through_us();
   }
-  const uint64_t grace_us = command.has_expire() ? 0 : std::min(age_us, ExpiryIndex::kOverdueMaxUs);
+  const uint64_t grace_us =
+      std::min(age_us, command.has_expire() ? ExpiryLagUsOf(meta) : ExpiryIndex::kOverdueMaxUs);
   return std::max(meta.expired_through_us(), age_us - grace_us);
 }
 
@@ -116,12 +118,15 @@ absl::Status TooManyClientsAhead() {
 }  // namespace
 
 ReplicaState::ReplicaState(const ReplicaSpec& spec, internal::v1::ReplicaMeta meta,
-                           DeduplicationTable deduplication, uint32_t feature_level)
+                           DeduplicationTable deduplication, uint32_t feature_level,
+                           CacheKeeper* caches)
     : feature_level_(feature_level),
       group_(spec.group),
       replica_(spec.self),
       routing_(spec.routing),
       needs_load_(spec.needs_load),
+      is_cache_(spec.IsCache()),
+      caches_(caches),
       meta_(std::move(meta)),
       deduplication_(std::move(deduplication)) {}
 
@@ -161,7 +166,7 @@ absl::StatusOr<ReplicaState::Outcome> ReplicaState::Apply(const raft::Entry& ent
     // Before the command, which is remembered as of this age.
     meta_.set_age_us(before.age_us + (IsBeingLoaded() ? 0 : command->elapsed_us()));
     uint64_t next_due_us = meta_.next_due_us();
-    outcome = ApplyCommand(*command, entry.index.value(),
+    outcome = ApplyCounted(*command, entry.index.value(),
                            {.store = data,
                             .batch = batch,
                             .replica = replica_,
@@ -196,6 +201,25 @@ absl::StatusOr<ReplicaState::Outcome> ReplicaState::Apply(const raft::Entry& ent
   }
   before_chunks_.reset();
   Advance(entry);
+  return outcome;
+}
+
+absl::StatusOr<ReplicaState::Outcome> ReplicaState::ApplyCounted(const Command& command,
+                                                                 uint64_t index, ReplicaData data,
+                                                                 ClusterApplier* cluster) {
+  if (!is_cache_) {
+    return ApplyCommand(command, index, data, cluster);
+  }
+  CacheLedger ledger({.store = data.store,
+                      .batch = data.batch,
+                      .replica = replica_,
+                      .meta = &meta_,
+                      .group = group_,
+                      .keeper = caches_});
+  data.cache = &ledger;
+  RETURN_IF_ERROR(ledger.Begin(command, data.age_us, transactions_));
+  auto outcome = ApplyCommand(command, index, data, cluster);
+  RETURN_IF_ERROR(ledger.status());
   return outcome;
 }
 
@@ -273,46 +297,45 @@ absl::StatusOr<ReplicaState::Outcome> ReplicaState::ApplyBody(const Command& com
   if (command.has_transaction()) {
     return ApplyTransaction(command, index, stamp, data);
   }
-  absl::StatusOr<AppliedResult> result = AppliedResult();
+  const auto conclude = [&](absl::StatusOr<AppliedResult>&& result) {
+    return Conclude(command, index, stamp, std::move(result), data.batch);
+  };
   switch (command.body_case()) {
     case Command::kPut:
-      result = KeyWrites(data).Apply(command.put(), stamp);
-      break;
+      return conclude(KeyWrites(data).Apply(command.put(), stamp));
     case Command::kDelete:
-      result = KeyWrites(data).Apply(command.delete_(), stamp);
-      break;
+      return conclude(KeyWrites(data).Apply(command.delete_(), stamp));
     case Command::kCluster:
       return ApplyToCluster(command.cluster(), stamp, cluster, data.batch);
     case Command::kBatch:
-      result = BatchWrites(data).ApplyAtomic(command.batch(), stamp);
-      break;
+      return conclude(BatchWrites(data).ApplyAtomic(command.batch(), stamp));
     case Command::kIncrement:
-      result = KeyWrites(data).Apply(command.increment(), stamp);
-      break;
+      return conclude(KeyWrites(data).Apply(command.increment(), stamp));
     case Command::kTouch:
-      result = KeyWrites(data).Apply(command.touch(), stamp);
-      break;
+      return conclude(KeyWrites(data).Apply(command.touch(), stamp));
     case Command::kExpire:
       return ApplyExpire(command.expire(), stamp, data);
     case Command::kLoad:
       return ApplyLoad(command.load(), stamp, data);
+    case Command::kEffects:
+      return ApplyEffects(command, index, stamp, data);
     case Command::kPause:
-      result = PositionAfter(index, stamp);
-      break;
+      return conclude(PositionAfter(index, stamp));
+    case Command::kEvict:
+      return conclude(KeyWrites(data).Evict(command.evict()));
     case Command::kMerge:
     case Command::kMerges:
     case Command::kFence:
     case Command::kForget:
     case Command::kSiblingWrite:
-      result = ApplyOwnerCommand(command, stamp, data);
-      break;
+      return conclude(ApplyOwnerCommand(command, stamp, data));
     case Command::kCheck:        // changes nothing
     case Command::kChunk:        // taken by Apply
     case Command::kCopy:         // taken by ApplyCommand
     case Command::BODY_NOT_SET:  // refused by CheckKnown
       break;
   }
-  return Conclude(command, index, stamp, std::move(result), data.batch);
+  return conclude(AppliedResult());
 }
 
 absl::StatusOr<ReplicaState::Outcome> ReplicaState::ApplyTransaction(const Command& command,
@@ -359,10 +382,12 @@ absl::StatusOr<ReplicaState::Outcome> ReplicaState::ApplyToCluster(
 
 absl::StatusOr<ReplicaState::Outcome> ReplicaState::ApplyExpire(
     const internal::v1::ExpireCommand& command, uint64_t stamp, const ReplicaData& data) {
-  ASSIGN_OR_RETURN(const auto expired, ExpiryIndex(data).Expire(command.rows_max()));
+  ReplicaData lagging = data;
+  lagging.age_us -= std::min(data.age_us, ExpiryLagUsOf(meta_));
+  ASSIGN_OR_RETURN(const auto expired, ExpiryIndex(lagging).Expire(command.rows_max()));
   // A session that has seen a key gone waits for this at other replicas.
   meta_.set_last_stamp(stamp);
-  due_left_ = HasExpired(*data.next_due_us, data.age_us);
+  due_left_ = HasExpired(*data.next_due_us, lagging.age_us);
   return Outcome{.answer = WriteAnswer{}, .expired = expired};
 }
 
@@ -379,6 +404,29 @@ ReplicaState::Outcome ReplicaState::ApplyLoad(const internal::v1::LoadCommand& l
   meta_.set_last_stamp(stamp);
   WriteAnswer answer;
   answer.result.set_loaded(meta_.loaded());
+  return Outcome{std::move(answer)};
+}
+
+ReplicaState::Outcome ReplicaState::ApplyEffects(const Command& command, uint64_t index,
+                                                 uint64_t stamp, const ReplicaData& data) {
+  const internal::v1::EffectsCommand& effects = command.effects();
+  meta_.set_last_stamp(stamp);
+  WriteAnswer answer{.result =
+                         CheckEffects(effects, meta_.last_effects(),
+                                      HiddenThrough(meta_, command, data.age_us), deduplication_)};
+  if (answer.result.not_applied()) {
+    return Outcome{std::move(answer)};
+  }
+  meta_.set_last_effects(effects.id());
+  for (const auto& record : effects.records()) {
+    KeyWrites(data).Write(record, stamp);
+  }
+  for (const auto& request : effects.requests()) {
+    internal::v1::RequestRow row;
+    *row.mutable_request_id() = request.id();
+    row.mutable_result()->set_response(request.response());
+    Remember(std::move(row), index, data.batch);
+  }
   return Outcome{std::move(answer)};
 }
 

@@ -37,7 +37,8 @@ class ReplicaState {
  public:
   // `meta` and `deduplication` come from the store, `feature_level` from ReplicaHost::Options.
   ReplicaState(const ReplicaSpec& spec, internal::v1::ReplicaMeta meta,
-               DeduplicationTable deduplication, uint32_t feature_level);
+               DeduplicationTable deduplication, uint32_t feature_level,
+               CacheKeeper* caches = nullptr);
 
   struct Outcome {
     // The answer for the proposer. An error means that the entry is applied, but was rejected.
@@ -106,6 +107,7 @@ class ReplicaState {
 
   [[nodiscard]] GroupId group() const { return group_; }
   [[nodiscard]] ReplicaId replica() const { return replica_; }
+  [[nodiscard]] bool is_cache() const { return is_cache_; }
   // The deduplication fields are only updated by MetaToStore.
   [[nodiscard]] const internal::v1::ReplicaMeta& meta() const { return meta_; }
   // Returns the newest version assigned here, or an empty one if nothing was ever applied.
@@ -150,6 +152,9 @@ class ReplicaState {
   }
 
  private:
+  // Calls ApplyCommand, with a CacheLedger if the keyspace is a cache.
+  absl::StatusOr<Outcome> ApplyCounted(const internal::v1::Command& command, uint64_t index,
+                                       ReplicaData data, ClusterApplier* cluster);
   absl::StatusOr<Outcome> ApplyCommand(const internal::v1::Command& command, uint64_t index,
                                        const ReplicaData& data, ClusterApplier* cluster);
   // Returns the outcome of a command that a lock stops, or nullopt if none does.
@@ -173,6 +178,8 @@ class ReplicaState {
   absl::StatusOr<Outcome> ApplyExpire(const internal::v1::ExpireCommand& command, uint64_t stamp,
                                       const ReplicaData& data);
   Outcome ApplyLoad(const internal::v1::LoadCommand& load, uint64_t stamp, const ReplicaData& data);
+  Outcome ApplyEffects(const internal::v1::Command& command, uint64_t index, uint64_t stamp,
+                       const ReplicaData& data);
   // These are in replica_state_copy.cc.
   absl::StatusOr<Outcome> ApplyWhileClosed(const internal::v1::Command& command, uint64_t index,
                                            const ReplicaData& data);
@@ -198,6 +205,8 @@ class ReplicaState {
   const ReplicaId replica_;
   const RoutingRule routing_;
   const bool needs_load_;
+  const bool is_cache_;
+  CacheKeeper* const caches_;
   internal::v1::ReplicaMeta meta_;
   std::unique_ptr<const internal::v1::ReplicaMeta> before_chunks_;  // see MetaToStore
   DeduplicationTable deduplication_;

@@ -241,6 +241,7 @@ void WriteRequest::Retract(WriteRequest& first) {
   }
   Encode();
   reserved_space.reset();
+  cache_room.reset();  // the wait for a lock must not hold up other keys
   proposed_.store(false, std::memory_order_relaxed);
 }
 

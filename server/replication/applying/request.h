@@ -144,7 +144,9 @@ class WriteRequest final : public OpenRequest {
   void Answer(absl::StatusOr<WriteAnswer> answer);
 
   std::optional<size_t> rewritten_bytes;  // see rewrites.h; unset until they are measured
-  std::shared_ptr<void> reserved_space;   // from DiskSpace, while it is proposed
+  MonotonicTime counted_until;  // the local time up to which its entry advances the group time
+  std::shared_ptr<void> reserved_space;  // from DiskSpace, while it is proposed
+  std::shared_ptr<void> cache_room;      // from the CacheKeeper
 
  private:
   void Finish(absl::Status error) override { done_(std::move(error)); }

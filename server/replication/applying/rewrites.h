@@ -4,6 +4,7 @@
 #ifndef SERVER_REPLICATION_APPLYING_REWRITES_H_
 #define SERVER_REPLICATION_APPLYING_REWRITES_H_
 
+#include <algorithm>
 #include <cstddef>
 #include <memory>
 #include <optional>
@@ -22,7 +23,10 @@ namespace quorate {
 inline constexpr size_t kSmallRewriteBytes = 1024;
 
 [[nodiscard]] inline bool MayRenewLock(const internal::v1::Command& command) {
-  return IsConditionSet(command.touch().condition());
+  return IsConditionSet(command.touch().condition()) ||
+         (command.effects().adds_no_data() &&
+          std::ranges::any_of(command.effects().records(),
+                              &internal::v1::EffectsCommand::Record::has_value));
 }
 
 using SizeOfValue = absl::FunctionRef<size_t(std::string_view key)>;

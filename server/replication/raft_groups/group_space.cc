@@ -35,7 +35,7 @@ std::pair<Use, DiskNeed> ClassifyWrite(const WriteRequest& write, const ReplicaS
   const bool stores = StoresValue(command);
   const bool renews = MayRenewLock(command);
   const bool touches =
-      command.has_touch() ||
+      command.has_touch() || renews ||
       std::ranges::any_of(command.batch().steps(), &internal::v1::BatchStep::has_touch);
   DiskNeed need{.bytes = write.bytes() + rewritten};
   if (!stores && !touches && rewritten == 0) {

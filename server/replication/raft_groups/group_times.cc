@@ -28,6 +28,12 @@ struct ExpiringWrites {
       value_bytes += write.put().value().size();
     }
   }
+  void Add(const internal::v1::EffectsCommand::Record& record) {
+    if (record.due_us() != 0 && !record.keeps_due()) {
+      ++rows;
+      value_bytes += record.value().size();
+    }
+  }
 };
 
 }  // namespace
@@ -38,6 +44,9 @@ absl::StatusOr<raft::LogIndex> Group::ProposeWrite(WriteRequest& request, Monoto
     expiring.Add(request.command());
     for (const internal::v1::BatchStep& step : request.command().batch().steps()) {
       expiring.Add(step);
+    }
+    for (const auto& record : request.command().effects().records()) {
+      expiring.Add(record);
     }
   }
   auto index = Propose(request, now);
@@ -79,6 +88,7 @@ absl::StatusOr<raft::LogIndex> Group::Propose(WriteRequest& request, MonotonicTi
                                                        : node_.ProposeChunks(chunks, now));
   recent_values_.Add(request.command(), position.index);
   times_.Proposed(stamp, now);
+  request.counted_until = times_.last_at();
   context_->SawStamp(stamp);
   request.MarkProposed(position.term, position.index);
   return position.index;

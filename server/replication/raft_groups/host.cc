@@ -53,6 +53,9 @@ class ReplicaHostImpl final : public ReplicaHost {
       workers_.back()->Start();
     }
     replicas_ = std::make_shared<ReplicaSet>(context_, workers_);
+    if (context_->caches != nullptr) {
+      context_->caches->Attach(this);
+    }
   }
   ~ReplicaHostImpl() override { Stop(); }
 
@@ -93,6 +96,14 @@ class ReplicaHostImpl final : public ReplicaHost {
   void Digest(GroupId group, CallOptions options, Callback<DigestAnswer> done) override;
   void ReadChanges(Task read) override {
     context_->readers->Post({.kind = ReaderPool::Kind::kChanges}, std::move(read));
+  }
+  std::optional<ReplicaView> TryLeaseView(GroupId group) override;
+  absl::StatusOr<ReplicaView> ViewAfter(const ReadAnswer& read) override;
+  void PostRead(GroupId group, bool slow, Task read) override;
+  absl::Status ReportUnreadable(GroupId group, ReplicaId replica,
+                                const absl::Status& why) override {
+    context_->NoteUnreadable(group, replica, why);
+    return MakeError(kv::v1::REASON_CORRUPT, kv::v1::OUTCOME_NOT_DONE, std::string(why.message()));
   }
   [[nodiscard]] QuietDigest LedQuietly(NodeId node) const override {
     return context_->led_quietly.Digest(node);
@@ -152,6 +163,8 @@ class ReplicaHostImpl final : public ReplicaHost {
 
  private:
   void Enqueue(std::shared_ptr<ReadRequest> request);
+  void EnqueueWhenCacheHasRoom(std::shared_ptr<WriteRequest> request);
+  [[nodiscard]] ReplicaView ViewOf(const GroupSlot& slot, ReplicaId replica) const;
   void Wake(const std::vector<QuietGroup>& groups, Worker::WakeCall call);
 
   const std::shared_ptr<HostContext> context_;
@@ -188,6 +201,9 @@ void ReplicaHostImpl::Stop() {
   pages_->Close();
   snapshots_->Close();
   queries_.Close();
+  if (context_->caches != nullptr) {
+    context_->caches->SetReplicas({});
+  }
 }
 
 void ReplicaHostImpl::OnRemembered(const PeerMemory& memory) {
@@ -272,7 +288,27 @@ void ReplicaHostImpl::Write(GroupId group, internal::v1::Command command, CallOp
                      .retry_delay_ms = 20});
     return;
   }
+  // Redis commands have waited before they ran, since their effects must stay in order.
+  if (slot != nullptr && slot->is_cache && StoresValue(request->command()) &&
+      !request->command().has_effects()) {
+    EnqueueWhenCacheHasRoom(std::move(request));
+    return;
+  }
   replicas_->WorkerOf(group)->Enqueue(std::move(request));
+}
+
+void ReplicaHostImpl::EnqueueWhenCacheHasRoom(std::shared_ptr<WriteRequest> request) {
+  const WriteRequest& write = *request;
+  context_->caches->AwaitRoom(
+      write.group(), write.bytes(), write.deadline(),
+      [this, request = std::move(request)](absl::StatusOr<CacheKeeper::Room> room) {
+        if (room.ok()) {
+          request->cache_room = *std::move(room);
+          replicas_->WorkerOf(request->group())->Enqueue(request);
+        } else {
+          request->Answer(room.status());
+        }
+      });
 }
 
 void ReplicaHostImpl::ProposeCluster(internal::v1::ClusterCommand command, MonotonicTime deadline,
@@ -321,6 +357,43 @@ void ReplicaHostImpl::Digest(GroupId group, CallOptions options, Callback<Digest
 void ReplicaHostImpl::Enqueue(std::shared_ptr<ReadRequest> request) {
   request->stages.Mark(RequestStage::kHandedOver, context_->Now());
   replicas_->WorkerOf(request->group())->Enqueue(std::move(request));
+}
+
+ReplicaView ReplicaHostImpl::ViewOf(const GroupSlot& slot, ReplicaId replica) const {
+  // The time is read after the snapshot, so that it covers all that the snapshot has hidden.
+  return {.data = std::make_shared<const DataSnapshot>(context_->data->Snapshot()),
+          .replica = replica,
+          .now_us = std::max(context_->GroupTimeOf(slot), slot.expired_through_us.load())};
+}
+
+std::optional<ReplicaView> ReplicaHostImpl::TryLeaseView(GroupId group) {
+  const GroupSlot* const slot = context_->directory.Find(group);
+  if (slot == nullptr) {
+    return std::nullopt;
+  }
+  return ReadUnderLease(
+             slot->lease, [this] { return context_->Now(); },
+             [&](const LeaseView& lease) {
+               return slot->closed ? std::nullopt : std::optional(ViewOf(*slot, lease.replica));
+             })
+      .value_or(std::nullopt);
+}
+
+absl::StatusOr<ReplicaView> ReplicaHostImpl::ViewAfter(const ReadAnswer& read) {
+  const GroupSlot& slot = *context_->directory.Find(read.group);
+  if (slot.closed) {
+    const Refusal refusal = ClosedForCutover();
+    return MakeError(refusal.reason, kv::v1::OUTCOME_NOT_DONE, refusal.message);
+  }
+  return ViewOf(slot, read.replica);
+}
+
+void ReplicaHostImpl::PostRead(GroupId group, bool slow, Task read) {
+  using enum ReaderPool::Kind;
+  constexpr size_t kSlowShare = 8;  // slow tasks get one of this many readers
+  ReaderPool::Queue queue = context_->QueueOf(slow ? kPages : kGets, group);
+  queue.value_bytes_max = slow ? kSlowShare * ReaderPool::kBytesOfReader : queue.value_bytes_max;
+  context_->readers->Post(queue, std::move(read));
 }
 
 // ---- Quiet groups.

@@ -16,10 +16,14 @@ namespace quorate {
 
 void ReplicaSet::Set(std::vector<ReplicaSpec> specs) {
   context_->replicas = std::max<size_t>(specs.size(), 1);
+  if (context_->caches != nullptr) {
+    context_->caches->SetReplicas(specs);
+  }
   std::map<GroupId, ReplicaSpec> wanted;
   for (ReplicaSpec& spec : specs) {
     GroupSlot& slot = *context_->directory.FindOrMake(spec.group);
     slot.changes_ms = spec.changes_ms;
+    slot.is_cache = spec.IsCache();
     slot.keyspace_id = spec.keyspace_id;
     slot.value_bytes_max = spec.value_bytes_max;
     wanted.insert_or_assign(spec.group, std::move(spec));

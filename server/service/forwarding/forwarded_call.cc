@@ -47,6 +47,8 @@ std::optional<Destination> DestinationOf(const ForwardingContext& context,
                           KeyOf(request.batch().operations(0)));
     case ForwardedRequest::kTransact:
       return PrimaryOf(context, request.transact());
+    case ForwardedRequest::kExecute:
+      return context.Find(request.execute().header().keyspace(), "");
     case ForwardedRequest::kStep:
       return context.Find(GroupId(request.step().group_id()));
     case ForwardedRequest::kStuck:

@@ -13,6 +13,9 @@ bool Writes(const internal::v1::ForwardedRequest& request) {
   if (request.has_transact()) {
     return PermissionForTransact(request.transact()) != Permission::kRead;
   }
+  if (request.has_execute()) {
+    return PermissionForExecute(request.execute()) != Permission::kRead;
+  }
   const auto& operations = request.batch().operations();
   return request.has_batch() ? std::any_of(operations.begin(), operations.end(), IsWrite)
                              : !request.has_get() && !request.has_records();
@@ -60,6 +63,8 @@ void ServeForwarded(KeyValueService* service, CallContext call,
       return serve(request.batch());
     case ForwardedRequest::kTransact:
       return serve(request.transact());
+    case ForwardedRequest::kExecute:
+      return serve(request.execute());
     case ForwardedRequest::kStep:
     case ForwardedRequest::kStuck:
     case ForwardedRequest::kMarkDeciding:

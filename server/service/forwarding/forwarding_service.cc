@@ -45,6 +45,10 @@ Reply<Response> ForwardingService::OrForwarded(const CallContext& call, const Re
 }
 
 void ForwardingService::Dispatch(const CallContext& call, const KeyValueRpc& rpc) {
+  if (const auto* const execute = std::get_if<Rpc<internal::v1::ExecuteRequest>>(&rpc)) {
+    redis_.Execute(call, execute->request, std::move(execute->done));
+    return;
+  }
   std::visit(
       [&]<class Request>(const Rpc<Request>& each) {
         if constexpr (kMethodOf<Request>.served_at == ServedAt::kPartition) {

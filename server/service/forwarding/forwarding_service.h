@@ -5,6 +5,7 @@
 #include "kv/v1/key_value.pb.h"
 #include "server/entry/services.h"
 #include "server/service/forwarding/forwarding_context.h"
+#include "server/service/forwarding/redis_retries.h"
 
 namespace quorate {
 
@@ -15,9 +16,11 @@ namespace quorate {
 // The node owns it. See services.h for threads and replies.
 class ForwardingService final : public KeyValueService {
  public:
-  // `here` is the local service, and must outlive this one.
-  ForwardingService(KeyValueService* here, const ForwardingContext::Parts& parts)
-      : here_(here), context_(parts) {}
+  // `here` is the local service, and must outlive this one. `nonce` identifies this run of the
+  // node.
+  ForwardingService(KeyValueService* here, const ForwardingContext::Parts& parts,
+                    uint64_t nonce = 0)
+      : here_(here), context_(parts), redis_(here, &context_, nonce) {}
 
   void Dispatch(const CallContext& call, const KeyValueRpc& rpc) override;
 
@@ -29,6 +32,7 @@ class ForwardingService final : public KeyValueService {
 
   KeyValueService* const here_;
   ForwardingContext context_;
+  RedisRetries redis_;
 };
 
 }  // namespace quorate

@@ -27,13 +27,15 @@ constexpr Duration kRemindInterval = std::chrono::seconds(1);
 // The receiver times out this much earlier, so that its "not done" can still arrive in time.
 constexpr Duration kReplyMargin = std::chrono::milliseconds(20);
 constexpr uint32_t kQueueFullDelayMs = 20;
+// Larger replies to Redis commands that write are dropped before they can crowd out Raft.
+constexpr size_t kSmallRepliesBytes = size_t{16} << 10;
 
 // Returns "" for a node's own request.
 std::string_view KeyspaceOfForwarded(const ForwardedRequest& request) {
   return std::max({KeyspaceInHeader(request.get()), KeyspaceInHeader(request.put()),
                    KeyspaceInHeader(request.delete_()), KeyspaceInHeader(request.increment()),
                    KeyspaceInHeader(request.touch()), KeyspaceInHeader(request.batch()),
-                   KeyspaceInHeader(request.transact())});
+                   KeyspaceInHeader(request.transact()), KeyspaceInHeader(request.execute())});
 }
 
 uint32_t TimeoutMsOf(Duration left) {
@@ -236,6 +238,11 @@ class RequestExchange::Incoming final
       if (absl::Status full = exchange_->CheckQueueTo(sender_); !full.ok()) {
         response = std::move(full);
       }
+    } else if (response.ok() && response->execute().replies().size() > kSmallRepliesBytes &&
+               exchange_->parts_.messenger->LinkStateOf(sender_).queued_bytes >
+                   2 * kQueuedBytesMax) {
+      response = MakeError(kv::v1::REASON_QUEUE_FULL, kv::v1::OUTCOME_UNKNOWN,
+                           "too many large replies are on their way from the leader");
     }
     exchange_->Answer(sender_, request().rpc_id(), std::move(response));
   }

@@ -14,6 +14,7 @@
 #include "proto/error_detail.h"
 #include "proto/result_status.h"
 #include "server/cluster/state/cluster_state.h"
+#include "server/redis/command.h"
 #include "server/service/batch_plan.h"
 #include "server/service/json_text.h"
 #include "server/service/validate.h"
@@ -28,10 +29,19 @@ using google::protobuf::Message;
 constexpr size_t kAuditedRequestBytesMax = 4096;
 // A few lines must not fill the files, and push out all others.
 constexpr size_t kKeyBytesInBatchMax = 128;
+// A line has so many Redis commands, and so many of their keys.
+constexpr size_t kAuditedRedisItemsMax = 2048;
 
 void AddText(std::string_view name, std::string_view text, std::string* json) {
   *json += fmt::format(",\"{}\":", name);
   AppendJsonString(text, json);
+}
+
+void AddKey(std::string_view name, std::string_view key, size_t bytes_max, std::string* json) {
+  AppendJsonBytes(name, key.substr(0, bytes_max), json);
+  if (key.size() > bytes_max) {
+    *json += fmt::format(R"(,"{}_bytes":{})", name, key.size());
+  }
 }
 
 void AddKeys(const Message& message, size_t bytes_max, std::string* json) {
@@ -43,10 +53,7 @@ void AddKeys(const Message& message, size_t bytes_max, std::string* json) {
                          : message.GetReflection()->GetStringReference(message, field, &scratch);
     if (!key.empty()) {
       *json += ',';
-      AppendJsonBytes(name, key.substr(0, bytes_max), json);
-    }
-    if (key.size() > bytes_max) {
-      *json += fmt::format(R"(,"{}_bytes":{})", name, key.size());
+      AddKey(name, key, bytes_max, json);
     }
   }
 }
@@ -67,6 +74,45 @@ void AddOperations(const kv::v1::BatchRequest& batch, std::string* json) {
     *json += '}';
   }
   *json += ']';
+}
+
+// The name comes from the table, because an unknown one may be a misplaced value.
+void BeginRedisCommand(const internal::v1::RedisCommand& command, std::string* json) {
+  const redis::CommandSpec* const spec = redis::FindCommand(command.arguments(0));
+  *json += fmt::format(R"({}{{"op":"{}","db":{},"keys":[)", json->back() == '[' ? "" : ",",
+                       spec == nullptr ? "unknown" : spec->name, command.database());
+}
+
+// An EXEC appears as its queued commands.
+void AddRedisCommands(const internal::v1::ExecuteRequest& request, std::string* json) {
+  size_t commands = 0;
+  size_t keys = 0;
+  const auto add = [&](const internal::v1::RedisCommand& command) {
+    if (command.arguments().empty() || ++commands > kAuditedRedisItemsMax) {
+      return;
+    }
+    BeginRedisCommand(command, json);
+    redis::ForEachKey(command, [&](const redis::CommandSpec&, uint32_t, std::string_view key) {
+      if (++keys <= kAuditedRedisItemsMax) {
+        *json += json->back() == '[' ? "{" : ",{";
+        AddKey("key", key, kKeyBytesInBatchMax, json);
+        *json += '}';
+      }
+    });
+    *json += "]}";
+  };
+  *json += R"(,"commands":[)";
+  for (const internal::v1::RedisCommand& command : request.commands()) {
+    std::ranges::for_each(command.queued(), add);
+    if (command.queued().empty()) {
+      add(command);
+    }
+  }
+  *json += std::max(commands, keys) > kAuditedRedisItemsMax ? R"(],"truncated":true)" : "]";
+  if (!request.refusal().empty()) {
+    AddText("limited_to", request.access() == internal::v1::REDIS_ACCESS_READ ? "reads" : "deletes",
+            json);
+  }
 }
 
 // With the id of a token, as its lines name it.
@@ -148,6 +194,8 @@ std::string AuditDetailsOf(const Message& request) {
   const google::protobuf::Descriptor* const type = request.GetDescriptor();
   if (type == kv::v1::BatchRequest::GetDescriptor()) {
     AddOperations(static_cast<const kv::v1::BatchRequest&>(request), &json);
+  } else if (type == internal::v1::ExecuteRequest::GetDescriptor()) {
+    AddRedisCommands(static_cast<const internal::v1::ExecuteRequest&>(request), &json);
   } else if (type->FindFieldByName("header") != nullptr) {
     AddKeys(request, kKeyBytesMax, &json);
   } else if (type == kv::v1::LoadRecordsRequest::GetDescriptor()) {

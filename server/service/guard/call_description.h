@@ -8,6 +8,7 @@
 
 #include "proto/admin_methods.h"
 #include "proto/key_value_methods.h"
+#include "proto/redis_method.h"
 #include "server/cluster/state/authorize.h"
 #include "server/service/batch_plan.h"
 
@@ -54,6 +55,12 @@ template <class Request>
   if constexpr (requires { request.operations(); }) {
     call.operations =
         static_cast<uint32_t>(std::clamp(request.operations_size(), 1, kBatchOperationsMax));
+  } else if constexpr (requires { request.commands(); }) {
+    int commands = 0;
+    for (const auto& command : request.commands()) {
+      commands += std::max(command.queued_size(), 1);
+    }
+    call.operations = static_cast<uint32_t>(std::max(commands, 1));
   }
   return call;
 }

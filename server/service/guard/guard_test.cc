@@ -290,5 +290,40 @@ TEST_F(GuardTest, TheEndOfAFloodIsCountedWithoutAFurtherRefusal) {
   EXPECT_THAT(lines_[AuditKind::kRefused].back(), HasSubstr(R"("node":2,"left_out":900})"));
 }
 
+// A GET, and a MULTI of an MSET and an unknown command.
+internal::v1::ExecuteRequest ThreeRedisCommands() {
+  internal::v1::ExecuteRequest request;
+  request.mutable_header()->set_keyspace("k");
+  request.set_access(internal::v1::REDIS_ACCESS_STORE);
+  const auto fill = [](internal::v1::RedisCommand* command, const std::vector<std::string>& words) {
+    command->mutable_arguments()->Assign(words.begin(), words.end());
+    return command;
+  };
+  fill(request.add_commands(), {"GET", "a"})->set_database(3);
+  internal::v1::RedisCommand* const exec = fill(request.add_commands(), {"EXEC"});
+  fill(exec->add_queued(), {"MSET", "b", "secret", "\xff", "secret"});
+  fill(exec->add_queued(), {"secret"});
+  return request;
+}
+
+TEST_F(GuardTest, EachRedisCommandCountsAgainstTheRate) {
+  Make(fakes::Ruling("k", &Rule::set_operations_per_second, 3));
+  EXPECT_EQ(Ask("anna", ThreeRedisCommands()), kServed);
+  EXPECT_EQ(Ask("anna", ThreeRedisCommands()), kv::v1::REASON_QUOTA_EXCEEDED);
+}
+
+TEST_F(GuardTest, RedisCommandsAreAuditedWithKeysAndWithoutValues) {
+  auto request = ThreeRedisCommands();
+  EXPECT_EQ(AuditDetailsOf(request),
+            R"(,"commands":[{"op":"get","db":3,"keys":[{"key":"a"}]},)"
+            R"({"op":"mset","db":0,"keys":[{"key":"b"},{"key_b64":"/w=="}]},)"
+            R"({"op":"unknown","db":0,"keys":[]}])");
+  for (int i = 0; i < 100'000; ++i) {
+    request.mutable_commands(1)->mutable_queued(0)->add_arguments("x");
+  }
+  EXPECT_THAT(AuditDetailsOf(request),
+              AllOf(HasSubstr(R"("truncated":true)"), testing::SizeIs(testing::Lt(30'000U))));
+}
+
 }  // namespace
 }  // namespace quorate

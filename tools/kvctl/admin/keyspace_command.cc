@@ -325,17 +325,43 @@ absl::Status RunKeyspaceList(Context& context, client::Client* client, const Key
   return absl::OkStatus();
 }
 
+void AddCacheFields(Context& context, const client::ReplicaSize& sum, uint64_t budget,
+                    std::vector<RowField>* fields) {
+  if (budget == 0) {
+    fields->insert(fields->end(), {TableOnly("budget", "-"), TableOnly("hit-rate", "-"),
+                                   TableOnly("evictions", "-")});
+    return;
+  }
+  RowField hit_rate{"hit_rate", nullptr, "hit-rate"};
+  if (const uint64_t reads = sum.hits + sum.misses; reads != 0) {
+    const double rate = static_cast<double>(sum.hits) / static_cast<double>(reads);
+    hit_rate.value = rate;
+    hit_rate.cell = fmt::format("{:.1f}%", 100 * rate);
+  }
+  fields->insert(fields->end(), {{"budget_bytes", budget, "budget", context.SizeCell(budget)},
+                                 {"hits", sum.hits},
+                                 {"misses", sum.misses},
+                                 hit_rate,
+                                 {"evictions", sum.evictions}});
+}
+
 // Returns how many partitions no node reported.
 size_t PrintSizes(Context& context, const std::vector<KeyspaceSize>& keyspaces) {
-  RowList rows({"keyspace", "keys", "bytes", "exact"});
+  std::vector<std::string> columns = {"keyspace", "keys", "bytes", "exact"};
+  if (std::ranges::any_of(keyspaces, [](const auto& each) { return each.budget_bytes != 0; })) {
+    columns.insert(columns.end(), {"budget", "hit-rate", "evictions"});
+  }
+  RowList rows(std::move(columns));
   size_t all_missing = 0;
-  for (auto [name, sum, missing] : keyspaces) {
+  for (auto [name, sum, missing, budget] : keyspaces) {
     sum.exact &= missing == 0;
-    rows.Add({{"name", name, "keyspace"},
-              {"keys", sum.keys},
-              {"bytes", sum.bytes, "bytes", context.SizeCell(sum.bytes)},
-              {"exact", sum.exact},
-              {"partitions_missing", missing}});
+    std::vector<RowField> fields = {{"name", name, "keyspace"},
+                                    {"keys", sum.keys},
+                                    {"bytes", sum.bytes, "bytes", context.SizeCell(sum.bytes)},
+                                    {"exact", sum.exact},
+                                    {"partitions_missing", missing}};
+    AddCacheFields(context, sum, budget, &fields);
+    rows.Add(fields);
     all_missing += missing;
   }
   context.PrintRows(rows, "keyspaces");

@@ -30,6 +30,18 @@ SizedReplicas BestReplicas(const std::vector<client::ListReplicasResult>& answer
   return best;
 }
 
+void AddCacheCounts(const std::vector<client::ListReplicasResult>& answers, KeyspaceSize* cache) {
+  for (const client::ListReplicasResult& answer : answers) {
+    for (const client::ReplicaStatus& replica : answer.replicas) {
+      if (replica.size && replica.keyspace == cache->name) {
+        cache->sum.hits += replica.size->hits;
+        cache->sum.misses += replica.size->misses;
+        cache->sum.evictions += replica.size->evictions;
+      }
+    }
+  }
+}
+
 }  // namespace
 
 KeyspaceSizes AskSizes(Context& context, const NodeStatuses& answers, const std::string& name) {
@@ -53,8 +65,12 @@ KeyspaceSizes AskSizes(Context& context, const NodeStatuses& answers, const std:
       sum = {sum.keys + size.keys, sum.bytes + size.bytes, sum.exact && size.exact};
     }
     const size_t partitions = keyspace.partitions.size();
-    sizes.keyspaces.push_back(
-        {keyspace.name, sum, partitions - std::min(partitions, best[keyspace.name].size())});
+    sizes.keyspaces.push_back({keyspace.name, sum,
+                               partitions - std::min(partitions, best[keyspace.name].size()),
+                               keyspace.policy.budget_bytes.value_or(0)});
+    if (keyspace.policy.evict) {
+      AddCacheCounts(lists, &sizes.keyspaces.back());
+    }
   }
   return sizes;
 }

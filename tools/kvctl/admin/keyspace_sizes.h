@@ -11,8 +11,10 @@ namespace quorate::kvctl {
 
 struct KeyspaceSize {
   std::string name;
-  client::ReplicaSize sum;  // of one replica of each partition that a node reported
+  // Keys and bytes are of one replica of each partition that a node reported, the rest of all.
+  client::ReplicaSize sum;
   size_t partitions_missing = 0;
+  uint64_t budget_bytes = 0;  // 0: it is not a cache
 };
 
 struct KeyspaceSizes : client::Result {

@@ -31,8 +31,13 @@ std::string SomeKeyOf(uint32_t partition, uint32_t partitions) {
   return fmt::to_string(number);
 }
 
-// Makes the partition's leader ask its followers: by a read or, since a hidden keyspace serves
-// none, by a transfer of the leadership to one of them.
+bool ServesGets(const client::KeyspaceInfo& keyspace) {
+  return RealName(keyspace.name) == keyspace.name &&
+         keyspace.policy.routing != client::Routing::kRedis;
+}
+
+// Makes the partition's leader ask its followers: by a get or, if the keyspace serves none, by a
+// transfer of the leadership to one of them.
 void Wake(ClusterLink& link, const std::vector<client::Node>& nodes,
           const client::KeyspaceInfo& keyspace, const client::Partition& partition,
           const ReplicaStatuses& answers, client::Handler<client::Result> handler) {
@@ -40,7 +45,7 @@ void Wake(ClusterLink& link, const std::vector<client::Node>& nodes,
   auto done = [handler = std::move(handler)](const client::Result& result) mutable {
     handler(result);
   };
-  if (RealName(keyspace.name) == keyspace.name) {
+  if (ServesGets(keyspace)) {
     link.client().Get(
         keyspace.name,
         SomeKeyOf(partition.partition, static_cast<uint32_t>(keyspace.partitions.size())),
@@ -139,8 +144,7 @@ ReplicaStatuses AskReplicasAwake(ClusterLink& link, const std::vector<client::No
       Wake(link, nodes, keyspace, *idle[i], answers, std::move(handler));
     });
     // A transfer also succeeds if the leader just steps down, so only a read confirms it.
-    if (RealName(keyspace.name) == keyspace.name &&
-        std::ranges::all_of(woken, [](const client::Result& each) {
+    if (ServesGets(keyspace) && std::ranges::all_of(woken, [](const client::Result& each) {
           return each.ok() || each.reason == client::Reason::kKeyNotFound;
         })) {
       return answers;

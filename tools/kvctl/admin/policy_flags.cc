@@ -50,6 +50,12 @@ absl::StatusOr<std::optional<uint64_t>> ValueOfFlag(const KeyspaceSetting& setti
     const auto found = std::ranges::find(words, *flag.text);
     return found == words.end() ? Value() : Value(found - words.begin() + 1);
   }
+  if (setting.syntax == Syntax::kLargeSize) {
+    const auto size = ParseSize(*flag.text);
+    return size.ok()
+               ? absl::StatusOr<Value>(Value(*size))
+               : absl::InvalidArgumentError(fmt::format("{}: a size such as 10GiB", setting.flag));
+  }
   if (setting.syntax == Syntax::kSizeOrNever) {
     const auto size = *flag.text == "never" ? absl::StatusOr<uint64_t>(0) : ParseSize(*flag.text);
     return size.ok() ? absl::StatusOr<Value>(Value(*size))
@@ -76,6 +82,8 @@ Option& AddPolicyFlag(Command& command, const KeyspaceSetting& setting, PolicyFl
       return command.Flag(flag + " TIME", &value.text, help);
     case Syntax::kTtl:
       return command.Flag(flag + " TIME|never", &value.text, help).NoEnvironment();
+    case Syntax::kLargeSize:
+      return command.Flag(flag + " SIZE", &value.text, help);
     case Syntax::kSizeOrNever:
       return command.Flag(flag + " SIZE|never", &value.text, help);
     case Syntax::kRetention:

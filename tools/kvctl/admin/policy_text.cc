@@ -173,6 +173,9 @@ Json GuaranteesJson(const client::KeyspaceInfo& keyspace) {
   if (!explained.expiry.empty()) {
     json["expiry"] = explained.expiry;
   }
+  if (!explained.eviction.empty()) {
+    json["eviction"] = explained.eviction;
+  }
   if (!explained.changes.empty()) {
     json["changes"] = explained.changes;
   }
@@ -186,6 +189,12 @@ Table KeyspaceTable(const std::vector<client::KeyspaceInfo>& keyspaces) {
                                       "read",     "durability",  "lease"};
   if (with_ttl) {
     columns.emplace_back("ttl");
+  }
+  const bool with_routing = std::ranges::any_of(keyspaces, [](const auto& keyspace) {
+    return keyspace.policy.routing == client::Routing::kRedis;
+  });
+  if (with_routing) {
+    columns.emplace_back("routing");
   }
   Table table(std::move(columns));
   for (const auto& keyspace : keyspaces) {
@@ -203,6 +212,9 @@ Table KeyspaceTable(const std::vector<client::KeyspaceInfo>& keyspaces) {
                                     std::string(quorum ? "-" : NameOf(policy.lease))};
     if (with_ttl) {
       row.push_back(TtlText(policy.ttl));
+    }
+    if (with_routing) {
+      row.push_back(client::PrintedText(policy.routing));
     }
     table.Add(std::move(row));
   }

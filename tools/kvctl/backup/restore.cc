@@ -8,6 +8,7 @@
 
 #include "common/status_macros.h"
 #include "fmt/format.h"
+#include "proto/keyspace_settings.h"
 #include "tools/kvctl/admin/node_statuses.h"
 #include "tools/kvctl/backup/cluster_reader.h"
 #include "tools/kvctl/backup/file_names.h"
@@ -23,6 +24,14 @@ using kv::v1::BeginRestoreRequest;
 kv::v1::KeyspacePolicy Reshaped(kv::v1::KeyspacePolicy policy, const NewShape& shape) {
   policy.set_partitions(shape.partitions != 0 ? shape.partitions : policy.partitions());
   policy.set_replicas(shape.replicas != 0 ? shape.replicas : policy.replicas());
+  if (IsRedis(policy) && !shape.scripts.empty()) {
+    policy.set_scripts(shape.scripts == "on" ? kv::v1::SCRIPT_USE_ON : kv::v1::SCRIPT_USE_OFF);
+  }
+  if (!shape.evict.empty()) {
+    policy.set_evict(shape.evict == "lru" ? kv::v1::EVICTION_LRU : kv::v1::EVICTION_LFU);
+    policy.set_budget_bytes(shape.budget_bytes != 0 ? shape.budget_bytes : policy.budget_bytes());
+    policy.set_evict_only_ttl(shape.evict_only_ttl || policy.evict_only_ttl());
+  }
   const auto fitted = [&policy](kv::v1::QuorumSize size) {
     const bool too_large =
         size <= kv::v1::QUORUM_SIZE_SEVEN && static_cast<uint32_t>(size) > policy.replicas();

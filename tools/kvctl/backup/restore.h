@@ -15,6 +15,10 @@ struct NewShape {
   uint32_t partitions = 0;
   uint32_t replicas = 0;
   bool skips_disk_check = false;
+  std::string scripts{};  // "on" or "off", for Redis keyspaces
+  std::string evict{};    // "lru" or "lfu" makes it a cache, with the next two settings
+  uint64_t budget_bytes = 0;
+  bool evict_only_ttl = false;
 };
 
 struct RestoreOptions {

@@ -11,6 +11,7 @@
 #include "absl/time/clock.h"
 #include "common/random.h"
 #include "common/status_macros.h"
+#include "common/text_parsing.h"
 #include "common/tls/user_names.h"
 #include "fmt/format.h"
 #include "fmt/ranges.h"
@@ -170,6 +171,24 @@ absl::Status RunClone(Context& context, BackupRun& run, const CloneFlags& flags)
   return absl::OkStatus();
 }
 
+// They need the argument `source`, so that no restore makes caches of all keyspaces.
+void AddCacheFlags(Command& command, NewShape& shape, const std::string& source) {
+  command.Flag("--evict", &shape.evict, "make it a cache; default: as the source")
+      .NoEnvironment()
+      .OneOf({"lru", "lfu"})
+      .Needs(source);
+  const Option::Parse parse = [&shape](const std::string& text) -> std::string {
+    shape.budget_bytes = ParseSize(text).value_or(0);
+    return shape.budget_bytes == 0 ? "a size such as 10GiB" : "";
+  };
+  command.Flag("--budget SIZE", parse, "the total size of the cache's keys and values")
+      .NoEnvironment()
+      .Needs("--evict");
+  command.Flag("--evict-only-ttl", &shape.evict_only_ttl, "spare keys without a ttl")
+      .NoEnvironment()
+      .Needs("--evict");
+}
+
 void AddShapeFlags(Command& command, NewShape& shape) {
   command.Flag("--partitions", &shape.partitions, "a power of two; default: as the source")
       .NoEnvironment()
@@ -177,6 +196,9 @@ void AddShapeFlags(Command& command, NewShape& shape) {
   command.Flag("--replicas", &shape.replicas, "copies of each key; default: as the source")
       .NoEnvironment()
       .Range(1, 7);
+  command.Flag("--scripts", &shape.scripts, "for Redis keyspaces; default: as the source")
+      .NoEnvironment()
+      .OneOf({"on", "off"});
   command.Flag("--no-disk-check", &shape.skips_disk_check, "begin even if it seems not to fit")
       .NoEnvironment();
 }
@@ -203,6 +225,7 @@ void AddRestoreCommand(Command& root) {
                "take all keyspaces from one snapshot, even if some have newer copies");
   AddIdentityFlag(restore, &options.identity);
   AddShapeFlags(restore, options.shape);
+  AddCacheFlags(restore, options.shape, "KEYSPACE");
   restore
       .Flag("--era-above ERA", &options.era_above,
             "the source's highest era, if its cluster state was recovered after the backup")
@@ -210,7 +233,7 @@ void AddRestoreCommand(Command& root) {
   AddRateFlag(restore, &flags.bytes_per_second);
   restore.Flag("--users", &flags.users, "add the missing users, grants and quotas, and no keyspace")
       .NoEnvironment()
-      .Excludes({"KEYSPACE", "--as", "--partitions", "--replicas", "--era-above"});
+      .Excludes({"KEYSPACE", "--as", "--partitions", "--replicas", "--scripts", "--era-above"});
   restore.Flag("--dry-run", &options.dry_run, "only show what would be restored");
   restore.examples = {
       {"kvctl restore /srv/backups", "bring back all keyspaces"},
@@ -226,6 +249,7 @@ void AddKeyspaceCloneCommand(Command& keyspace) {
       .CompleteAs("KEYSPACE");
   clone.Argument("TO", &flags.to, "the new keyspace");
   AddShapeFlags(clone, flags.shape);
+  AddCacheFlags(clone, flags.shape, "FROM");
   AddRateFlag(clone, &flags.bytes_per_second);
   clone.examples = {{"kvctl keyspace clone orders staging", "copy it while it serves"}};
 }

@@ -169,7 +169,7 @@ TEST(KeyspaceAlterTest, SizesHaveUnits) {
 int NamedIn(const client::PolicyKnobs& knobs) {
   const auto& [replication, replicas, partitions, routing, read, durability, value_bytes_max, lease,
                read_quorum, write_quorum, atomic, staleness_bound_ms, on_partition, conflict, ttl,
-               changes, split_above_bytes] = knobs;
+               changes, split_above_bytes, scripts, evict, budget_bytes, evict_only_ttl] = knobs;
   return static_cast<int>(replication.has_value()) + static_cast<int>(replicas.has_value()) +
          static_cast<int>(partitions.has_value()) + static_cast<int>(routing.has_value()) +
          static_cast<int>(read.has_value()) + static_cast<int>(durability.has_value()) +
@@ -178,7 +178,9 @@ int NamedIn(const client::PolicyKnobs& knobs) {
          static_cast<int>(atomic.has_value()) + static_cast<int>(staleness_bound_ms.has_value()) +
          static_cast<int>(on_partition.has_value()) + static_cast<int>(conflict.has_value()) +
          static_cast<int>(ttl.has_value()) + static_cast<int>(changes.has_value()) +
-         static_cast<int>(split_above_bytes.has_value());
+         static_cast<int>(scripts.has_value()) + static_cast<int>(split_above_bytes.has_value()) +
+         static_cast<int>(evict.has_value()) + static_cast<int>(budget_bytes.has_value()) +
+         static_cast<int>(evict_only_ttl.has_value());
 }
 
 // Oracle: whichever flag stands alone names one knob, so that all others stay as they are.
@@ -190,10 +192,14 @@ TEST(KeyspaceAlterTest, EachFlagNamesItsKnobAndNoOther) {
     }
   });
   ASSERT_NE(alter, nullptr);
-  const std::map<std::string, std::string> values = {
-      {"--staleness-bound", "700ms"}, {"--ttl", "2w"},     {"--changes", "24h"},
-      {"--partitions", "8"},          {"--replicas", "5"}, {"--split-above", "8GiB"},
-      {"--value-bytes-max", "4096"}};
+  const std::map<std::string, std::string> values = {{"--staleness-bound", "700ms"},
+                                                     {"--ttl", "2w"},
+                                                     {"--changes", "24h"},
+                                                     {"--partitions", "8"},
+                                                     {"--replicas", "5"},
+                                                     {"--split-above", "8GiB"},
+                                                     {"--budget", "10GiB"},
+                                                     {"--value-bytes-max", "4096"}};
   int knobs = 0;
   for (const FlagInfo& flag : alter->flags) {
     if (flag.name == "--wait" || flag.name == "--dry-run" || flag.name == "--cancel" ||

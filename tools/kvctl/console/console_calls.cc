@@ -193,6 +193,12 @@ Json AnswerSizes(Context& context, const Json& request) {
                    {"bytes", each.sum.bytes},
                    {"exact", each.sum.exact},
                    {"whole", each.partitions_missing == 0}});
+    if (each.budget_bytes != 0) {
+      all.back()["cache"] = {{"budget_bytes", each.budget_bytes},
+                             {"hits", each.sum.hits},
+                             {"misses", each.sum.misses},
+                             {"evictions", each.sum.evictions}};
+    }
   }
   return {{"keyspaces", std::move(all)}};
 }

@@ -3,6 +3,7 @@
 #include <arpa/inet.h>
 #include <netinet/in.h>
 #include <sys/socket.h>
+#include <sys/un.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -25,6 +26,7 @@ namespace {
 constexpr std::chrono::seconds kStopTime(30);
 constexpr std::chrono::milliseconds kStopInterval(20);
 constexpr int kPortAttemptsMax = 100;
+constexpr uint16_t kRedisPort = 6379;
 
 // Returns a port that was free a moment ago and is not in `taken`, and adds it. 0: there is none.
 uint16_t TakeFreePort(std::set<uint16_t>* taken) {
@@ -56,10 +58,13 @@ std::string LastLine(const std::string& path) {
 
 }  // namespace
 
-LoopbackSocket BindLoopback() {
+LoopbackSocket BindLoopback(uint16_t port) {
   const int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+  const int reuse = port == 0 ? 0 : 1;  // or connections that have just closed would hold the port
+  setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &reuse, sizeof(reuse));
   sockaddr_in address{};
   address.sin_family = AF_INET;
+  address.sin_port = htons(port);
   address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
   socklen_t size = sizeof(address);
   auto* generic = reinterpret_cast<sockaddr*>(&address);
@@ -76,6 +81,9 @@ std::string FindKvd() {
 
 DemoCluster::~DemoCluster() {
   Stop();
+  if (redis_port_lock_ >= 0) {
+    close(redis_port_lock_);
+  }
   if (!keep_ && !directory_.empty()) {
     std::error_code error;
     std::filesystem::remove_all(directory_, error);
@@ -110,9 +118,21 @@ absl::Status DemoCluster::Prepare(bool secure) {
   return tls_flags.status();
 }
 
+void DemoCluster::PreferRedisPort() {
+  // The port looks free while another demo's node starts or is down, so demos also hold this name.
+  const sockaddr_un name{.sun_family = AF_UNIX, .sun_path = "\0kvctl-demo-redis-port"};
+  redis_port_lock_ = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
+  if (bind(redis_port_lock_, reinterpret_cast<const sockaddr*>(&name), sizeof(name)) == 0) {
+    const LoopbackSocket probe = BindLoopback(kRedisPort);
+    close(probe.fd);
+    has_redis_port_ = probe.port != 0;
+  }
+}
+
 absl::Status DemoCluster::AddNode(std::vector<std::string> seeds,
                                   const std::vector<std::string>& flags) {
-  const std::array ports = {TakeFreePort(&ports_), TakeFreePort(&ports_), TakeFreePort(&ports_)};
+  const std::array ports = {TakeFreePort(&ports_), TakeFreePort(&ports_), TakeFreePort(&ports_),
+                            has_redis_port_ && nodes_.empty() ? kRedisPort : TakeFreePort(&ports_)};
   if (std::ranges::count(ports, 0) > 0) {
     return absl::InternalError("this machine has no free ports on 127.0.0.1");
   }
@@ -128,6 +148,8 @@ absl::Status DemoCluster::AddNode(std::vector<std::string> seeds,
                                       address(1),
                                       "--peer-listen",
                                       address(2),
+                                      "--resp",
+                                      address(3),
                                       "--join",
                                       fmt::to_string(fmt::join(seeds, ",")),
                                       "--ballast-bytes-max",
@@ -144,6 +166,7 @@ absl::Status DemoCluster::AddNode(std::vector<std::string> seeds,
                       .http_address = address(1),
                       .peer_address = address(2),
                       .peer_port = ports[2],
+                      .resp_port = ports[3],
                       .data_dir = data_dir,
                       .log = data_dir + ".log",
                       .command = std::move(command),

@@ -18,8 +18,9 @@ struct LoopbackSocket {
   int fd = -1;
   uint16_t port = 0;
 };
-// Binds a new socket, which the caller must close, to a free port. The port is 0 if there is none.
-LoopbackSocket BindLoopback();
+// Binds a new socket, which the caller must close, to `port`, or to a free one if that is 0. The
+// result's port is 0 if this fails.
+LoopbackSocket BindLoopback(uint16_t port = 0);
 
 // The kvd beside the running kvctl, else the one in PATH.
 std::string FindKvd();
@@ -29,6 +30,7 @@ struct DemoNode {
   std::string http_address;
   std::string peer_address;
   uint16_t peer_port = 0;
+  uint16_t resp_port = 0;
   std::string data_dir;
   std::string log;
   std::vector<std::string> command;
@@ -46,6 +48,8 @@ class DemoCluster {
 
   // Creates the directory. With `secure` the nodes require TLS, using a CA in that directory.
   absl::Status Prepare(bool secure);
+  // Makes the first node serve Redis clients on port 6379, if that is free.
+  void PreferRedisPort();
   // Starts a node on free loopback ports, without waiting for it. `seeds` are for its --join.
   absl::Status AddNode(std::vector<std::string> seeds, const std::vector<std::string>& flags = {});
   // Starts a node again that has exited. Nodes count from 0.
@@ -74,6 +78,8 @@ class DemoCluster {
   client::Credentials credentials_;
   std::vector<std::string> tls_flags_;
   std::set<uint16_t> ports_;  // all that nodes were given
+  int redis_port_lock_ = -1;  // a socket
+  bool has_redis_port_ = false;
   std::vector<DemoNode> nodes_;
 };
 

@@ -96,6 +96,8 @@ class Demo {
   absl::Status StartNodes();
   absl::Status Initialise();
   absl::Status Load();
+  [[nodiscard]] std::string RedisUrl() const;
+  [[nodiscard]] std::string RedisCliLine() const;
   void Print();
   absl::Status RunProgram();
   absl::Status WaitForTheEnd();
@@ -149,6 +151,10 @@ absl::Status Demo::WaitForNodes(bool ready) {
 // The lab starts only its first node here, because its nodes must join in order.
 absl::Status Demo::StartNodes() {
   absl::Status status = cluster_.Prepare(flags_.secure);
+  // A program is told the port, and may want the usual one for a Redis of its own.
+  if (flags_.program.empty() && !context_.json()) {
+    cluster_.PreferRedisPort();
+  }
   if (status.ok() && flags_.console) {
     lab_ = std::make_unique<Lab>(&cluster_);
     status = lab_->AddNode();
@@ -188,6 +194,9 @@ absl::Status Demo::Load() {
   }
   const auto created = client_->CreateKeyspace(kKeyspace, {}, {.timeout = kRequestTime});
   RETURN_IF_ERROR(context_.Check(created));
+  RETURN_IF_ERROR(context_.Check(client_->CreateKeyspace(
+      "redis", {.routing = client::Routing::kRedis, .scripts = client::ScriptUse::kOn},
+      {.timeout = kRequestTime})));
   client::WriteOptions options;
   options.timeout = kRequestTime;
   const client::Keyspace keyspace = client_->UncheckedKeyspace(kKeyspace);
@@ -197,9 +206,22 @@ absl::Status Demo::Load() {
   return absl::OkStatus();
 }
 
+std::string Demo::RedisUrl() const {
+  return fmt::format("redis{}://127.0.0.1:{}", flags_.secure ? "s" : "",
+                     cluster_.nodes()[0].resp_port);
+}
+
+std::string Demo::RedisCliLine() const {
+  const client::Credentials& admin = cluster_.credentials();
+  return fmt::format("redis-cli -p {}{} incr visits", cluster_.nodes()[0].resp_port,
+                     flags_.secure ? fmt::format(" --tls --cacert {} --cert {} --key {}",
+                                                 admin.ca_file, admin.cert_file, admin.key_file)
+                                   : "");
+}
+
 void Demo::Print() {
   const auto variables = VariablesFor(cluster_.endpoints(), cluster_.credentials());
-  RowList rows({"node", "address", "metrics", "pid", "log"});
+  RowList rows({"node", "address", "metrics", "pid", "log", "redis"});
   for (size_t i = 0; i < cluster_.nodes().size(); ++i) {
     const DemoNode& node = cluster_.nodes()[i];
     const std::string metrics =
@@ -211,11 +233,13 @@ void Demo::Print() {
               {"pid", node.process.pid()},
               {"data_dir", node.data_dir},
               {"log", node.log},
+              {"resp_address", fmt::format("127.0.0.1:{}", node.resp_port), "redis"},
               TableOnly("node", fmt::to_string(i + 1))});
   }
   Json json = {{"folder", cluster_.directory()}, {"endpoints", cluster_.endpoints()},
                {"environment", variables},       {"keyspace", kKeyspace},
                {"records", kRecords.size()},     {"nodes", rows.json()}};
+  json["redis_url"] = RedisUrl();
   if (lab_ != nullptr) {
     json["console"] = lab_->url();
   }
@@ -225,22 +249,25 @@ void Demo::Print() {
   for (const auto& [name, value] : variables) {
     exports += fmt::format("  export {}={}\n", name, value);
   }
-  Say(fmt::format(
-      "\nTalk to it from another terminal:\n"
-      "{}"
-      "  kvctl status\n"
-      "  kvctl get {} greeting\n"
-      "  kvctl scan {}\n"
-      "Kill a node by its pid and go on: nothing that was acknowledged is lost.\n"
-      "Ctrl-C stops all nodes and {} {}.",
-      exports, kKeyspace, kKeyspace, flags_.keep ? "keeps" : "removes", cluster_.directory()));
+  Say(
+      fmt::format("\nTalk to it from another terminal:\n"
+                  "{}"
+                  "  kvctl status\n"
+                  "  kvctl get {} greeting\n"
+                  "  kvctl scan {}\n"
+                  "  {}\n"
+                  "Kill a node by its pid and go on: nothing that was acknowledged is lost.\n"
+                  "Ctrl-C stops all nodes and {} {}.",
+                  exports, kKeyspace, kKeyspace, RedisCliLine(), flags_.keep ? "keeps" : "removes",
+                  cluster_.directory()));
   if (lab_ != nullptr) {
     Say("\nOpen the lab in a browser:\n  " + lab_->url());
   }
 }
 
 absl::Status Demo::RunProgram() {
-  const auto variables = VariablesOfProgram(cluster_.endpoints(), cluster_.credentials());
+  auto variables = VariablesOfProgram(cluster_.endpoints(), cluster_.credentials());
+  variables["QUORATE_REDIS_URL"] = RedisUrl();
   ASSIGN_OR_RETURN(
       auto program,
       AsUsage(ChildProcess::Start(

@@ -32,15 +32,15 @@ const choice = (label, choices, chosen, onchange) =>
     choices.map(([value, text]) => h("option", { value, selected: value === chosen }, text)),
   );
 
-/** @type {(load: Cluster["load"]) => Content} */
-function hotKeys({ keyspaces, keys, partitions }) {
+/** @type {(load: Cluster["load"], isRedis: boolean) => Content} */
+function hotKeys({ keyspaces, keys, partitions }, isRedis) {
   if (keyspaces[0]?.keys_withheld) return note("You may not read this keyspace, so its keys are not shown.");
   const rows = keys.map((each) => [
     h(
       "span",
       { title: each.key },
-      each.truncated
-        ? h("code", { class: "clipped" }, visibleKey(atob(each.key_b64)), "…")
+      each.truncated || isRedis
+        ? h("code", { class: "clipped" }, visibleKey(atob(each.key_b64)), each.truncated && "…")
         : keyLink(each.keyspace, atob(each.key_b64)),
     ),
     number(each.reads_per_second),
@@ -201,17 +201,13 @@ function tradeOff(keyspace, signal, preview) {
 export function keyspace(name, signal, refresh) {
   const [title, guarantees, keys] = [h("h1", {}, name), h("div"), h("div")];
   const [rates, latencies] = loadCharts(signal, name);
+  const browse = link("keys", name, "Browse all keys");
   const form = settingsForm(name, refresh);
   return {
     title: name,
     content: [
       h("div", {}, title, sizeLine(name, signal)),
-      h(
-        "div",
-        { class: "columns" },
-        card("Guarantees", guarantees),
-        card(["Hot keys", link("keys", name, "Browse all keys")], keys),
-      ),
+      h("div", { class: "columns" }, card("Guarantees", guarantees), card(["Hot keys", browse], keys)),
       tradeOff(name, signal, form.preview),
       h("div", { class: "columns" }, card("Operations a second", rates), card("Latency", latencies)),
       card("Settings", form.element),
@@ -220,20 +216,24 @@ export function keyspace(name, signal, refresh) {
     update(cluster) {
       const own = cluster.keyspaces.find((each) => each.name === name);
       if (!own) throw new Error(`no keyspace is named ${name}`);
+      const isRedis = own.routing === "redis";
+      browse.toggleAttribute("hidden", isRedis);
       patch(title, [name, badge(own.pacelc), own.changing && badge("its settings are changing", "degraded")]);
       patch(
         guarantees,
         factList([
           ["Replication", `${own.replication}, with ${own.replicas} replicas and ${own.partitions} partitions`],
+          ["Routing", isRedis ? "redis: only Redis clients can read and write its keys" : undefined],
           ["In a network partition", own.during_partition],
           ["A read costs", own.read_cost],
           ["A write costs", own.write_cost],
           ["A write survives", own.survives],
           ["Expiry", own.expiry],
+          ["Eviction", own.eviction],
           ["Watches", own.changes],
         ]),
       );
-      patch(keys, hotKeys(cluster.load));
+      patch(keys, hotKeys(cluster.load, isRedis));
       form.update(cluster.settings_form);
     },
   };

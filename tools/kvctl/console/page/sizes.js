@@ -21,6 +21,13 @@ export function watchSizes(keyspace, signal, show) {
   );
 }
 
+/** @type {(cache: CacheCounts) => string} */
+function cacheText({ budget_bytes, hits, misses, evictions }) {
+  const reads = hits + misses;
+  const rate = reads ? ` The hit rate of ${counted(reads, "read")} is ${((100 * hits) / reads).toFixed(1)} %.` : "";
+  return ` Its budget is ${bytes(budget_bytes)}, and it has evicted ${counted(evictions, "key")}.${rate}`;
+}
+
 /** @type {(keyspace: string, signal: AbortSignal) => Element} */
 export function sizeLine(keyspace, signal) {
   const line = Object.assign(note("Counting its keys …"), { id: "size" });
@@ -32,6 +39,7 @@ export function sizeLine(keyspace, signal) {
             `It holds ${qualified(size, counted(size.keys, "key"))} in ${qualified(size, bytes(size.bytes))}, counting one copy.`,
             !size.exact && " This is an estimate from a sample.",
             !size.whole && " Partitions whose nodes do not answer are left out.",
+            size.cache && cacheText(size.cache),
           ]
         : failure && prose(`Its size is unknown: ${failure}`),
     ),

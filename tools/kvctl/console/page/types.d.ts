@@ -44,6 +44,7 @@ interface ClusterNode {
 interface Keyspace {
   name: string;
   replication: string;
+  routing: string;
   replicas: number;
   partitions: number;
   backups: number;
@@ -54,6 +55,7 @@ interface Keyspace {
   write_cost: string;
   survives: string;
   expiry?: string;
+  eviction?: string;
   changes?: string;
 }
 interface Partition {
@@ -114,6 +116,13 @@ interface Size {
   bytes: number;
   exact: boolean;
   whole: boolean;
+  cache?: CacheCounts;
+}
+interface CacheCounts {
+  budget_bytes: number;
+  hits: number;
+  misses: number;
+  evictions: number;
 }
 interface Value {
   text: string;

@@ -1,0 +1,20 @@
+// The commands that the client's node answers itself.
+#ifndef SERVER_FRONT_RESP_SESSION_COMMANDS_H_
+#define SERVER_FRONT_RESP_SESSION_COMMANDS_H_
+
+#include <string>
+
+#include "server/front/resp/port.h"
+#include "server/redis/command.h"
+
+namespace quorate::resp {
+
+// Runs a checked command with the flag kSession, and returns its encoded reply. The session itself
+// handles those that concern MULTI or end the connection.
+[[nodiscard]] std::string RunSessionCommand(const redis::CommandSpec& spec,
+                                            redis::Arguments arguments, Port* port,
+                                            ClientState* client);
+
+}  // namespace quorate::resp
+
+#endif  // SERVER_FRONT_RESP_SESSION_COMMANDS_H_

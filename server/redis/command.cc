@@ -1,0 +1,138 @@
+#include "server/redis/command.h"
+
+#include <algorithm>
+#include <vector>
+
+#include "fmt/format.h"
+
+namespace quorate::redis {
+namespace {
+
+// Scripts are judged by the commands that they call.
+bool IsAllowed(const CommandSpec& spec, const Environment& environment) {
+  return spec.access <= environment.access || spec.run == PassToScripts;
+}
+
+std::string_view RefusalOf(const Environment& environment) {
+  return environment.refusal.empty() ? "NOPERM this request may not write" : environment.refusal;
+}
+
+void RunTransaction(const Environment& environment, const internal::v1::RedisCommand& exec,
+                    ReplyWriter& reply) {
+  std::vector<const CommandSpec*> specs;  // null: the client's node has answered
+  for (const internal::v1::RedisCommand& command : exec.queued()) {
+    const auto spec = command.arguments().empty() ? nullptr : CheckCommand(ArgumentsOf(command));
+    if (!spec.ok()) {
+      return reply.Error("EXECABORT Transaction discarded because of previous errors.");
+    }
+    if (*spec != nullptr && !IsAllowed(**spec, environment)) {
+      return reply.Error(
+          fmt::format("EXECABORT Transaction discarded because of: {}", RefusalOf(environment)));
+    }
+    specs.push_back(*spec);
+  }
+  for (const internal::v1::WatchedKey& watched : exec.watched()) {
+    if (!environment.records->IsUnchanged(watched)) {
+      return reply.NullArray();
+    }
+  }
+  const size_t begin = reply.size();
+  reply.Array(specs.size());
+  for (int i = 0; i < exec.queued_size() && CheckReplyBytes(environment, reply.size() - begin);
+       ++i) {
+    const internal::v1::RedisCommand& command = exec.queued(i);
+    if (specs[i] == nullptr) {
+      reply.Raw(command.reply());
+    } else {
+      RunChecked(*specs[i], {environment, ArgumentsOf(command), command.database(), reply});
+    }
+  }
+}
+
+}  // namespace
+
+bool SpendSteps(const Environment& environment, size_t steps) {
+  if (environment.steps_left != nullptr &&
+      (*environment.steps_left -= static_cast<int64_t>(steps)) < 0) {
+    environment.records->ExceedLimit(
+        fmt::format("ERR the command needs more than {} steps; use fewer or smaller values, or a "
+                    "simpler pattern",
+                    kCommandStepsMax));
+  }
+  return environment.records->status().ok();
+}
+
+bool CheckReplyBytes(const Environment& environment, size_t bytes) {
+  if (bytes > kReplyBytesMax) {
+    environment.records->ExceedLimit(fmt::format(
+        "ERR the reply would exceed {} MiB; ask for fewer keys at a time", kReplyBytesMax >> 20));
+  }
+  return environment.records->status().ok();
+}
+
+void PassToScripts(const Call& call) {
+  if (call.environment.scripts == nullptr) {
+    return call.reply.Error(
+        "ERR scripts are off in this keyspace; an admin of all keyspaces can run: kvctl keyspace "
+        "alter KEYSPACE --scripts on");
+  }
+  call.environment.scripts->Run(call);
+}
+
+void ForEachKey(
+    const internal::v1::RedisCommand& command,
+    absl::FunctionRef<void(const CommandSpec& spec, uint32_t database, std::string_view name)>
+        take) {
+  for (const internal::v1::RedisCommand& queued : command.queued()) {
+    ForEachKey(queued, take);
+  }
+  const int count = command.arguments_size();
+  const CommandSpec* spec = count == 0 ? nullptr : FindCommand(command.arguments(0));
+  if (spec == nullptr) {
+    return;
+  }
+  CommandSpec::Keys keys = spec->keys;
+  if (spec->Has(CommandSpec::kRunsScript) && count > 3) {
+    const int64_t declared = ParseInteger(command.arguments(2)).value_or(0);
+    keys = {3, 2 + static_cast<int>(declared < 0 || declared > count - 3 ? 0 : declared), 1};
+  }
+  const int last = keys.last < 0 ? count + keys.last : std::min(keys.last, count - 1);
+  for (int i = keys.first; i > 0 && i <= last; i += keys.step) {
+    take(*spec, command.database(), command.arguments(i));
+  }
+}
+
+void RunChecked(const CommandSpec& spec, const Call& call) {
+  if (spec.run == nullptr) {
+    call.reply.Error(fmt::format("ERR '{}' is not allowed here", spec.name));
+  } else if (call.database >= kDatabases) {
+    call.reply.Error("ERR DB index is out of range");
+  } else if (!IsAllowed(spec, call.environment)) {
+    call.reply.Error(RefusalOf(call.environment));
+  } else {
+    spec.run(call);
+  }
+}
+
+void RunCommand(const Environment& environment, const internal::v1::RedisCommand& command,
+                ReplyWriter& reply, std::string* cursor) {
+  int64_t steps_left = kCommandStepsMax;
+  Environment limited = environment;
+  limited.steps_left = &steps_left;
+  const size_t begin = reply.size();
+  const ArgumentList arguments = ArgumentsOf(command);
+  if (const auto spec = CheckCommand(arguments); !spec.ok()) {
+    reply.Error(spec.status());
+  } else if ((*spec)->name == "exec") {
+    RunTransaction(limited, command, reply);
+  } else {
+    RunChecked(**spec, {limited, arguments, command.database(), reply, cursor});
+  }
+  CheckReplyBytes(environment, reply.size() - begin);
+  // A refusal also ends a command that was under way.
+  if (cursor != nullptr && reply.size() != begin) {
+    cursor->clear();
+  }
+}
+
+}  // namespace quorate::redis

@@ -1,0 +1,128 @@
+// The table of Redis commands, and how one runs. Commands do no I/O, and any thread may run them.
+#ifndef SERVER_REDIS_COMMAND_H_
+#define SERVER_REDIS_COMMAND_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <span>
+#include <string>
+#include <string_view>
+
+#include "absl/container/inlined_vector.h"
+#include "absl/functional/function_ref.h"
+#include "absl/status/statusor.h"
+#include "common/executor.h"
+#include "internal/v1/redis.pb.h"
+#include "server/redis/arguments.h"
+#include "server/redis/records.h"
+#include "server/redis/reply_writer.h"
+
+namespace quorate::redis {
+
+// The largest reply to one command, MULTI or script.
+inline constexpr size_t kReplyBytesMax = size_t{17} << 20;
+// The most work of the commands of one MULTI or script, or of a single one. A step is a byte that a
+// pattern or LCS compares, or 8 bytes of a value that is read or written.
+inline constexpr int64_t kCommandStepsMax = 200'000'000;
+
+using ArgumentList = absl::InlinedVector<std::string_view, 8>;
+[[nodiscard]] inline ArgumentList ArgumentsOf(const internal::v1::RedisCommand& command) {
+  return {command.arguments().begin(), command.arguments().end()};
+}
+
+class ScriptRunner;
+
+// What a command may use. Time stands still within a MULTI or script.
+struct Environment {
+  Records* records = nullptr;
+  Random* random = nullptr;
+  uint64_t now_us = 0;  // the group time
+  WallMicros wall_us = 0;
+  size_t value_bytes_max = 0;  // of a stored record
+  // As in the ExecuteRequest.
+  internal::v1::RedisAccess access = internal::v1::REDIS_ACCESS_STORE;
+  std::string_view refusal{};
+  ScriptRunner* scripts = nullptr;  // null: scripts are off
+  int64_t* steps_left = nullptr;    // RunCommand sets this
+};
+
+// One run of one command. Its handler writes exactly one reply, unless it leaves a cursor.
+struct Call {
+  const Environment& environment;
+  Arguments arguments;
+  uint32_t database = 0;
+  ReplyWriter& reply;
+  // A long command begins at this cursor, and may stop early by leaving a new one. It clears the
+  // cursor when it is done. This is null within a MULTI or script, where a command must finish.
+  std::string* cursor = nullptr;
+};
+
+// Runs EVAL, EVALSHA, their read-only forms and SCRIPT for one keyspace, on one thread. It is an
+// interface so that only programs with a Redis port link Lua.
+class ScriptRunner {
+ public:
+  virtual ~ScriptRunner() = default;
+  virtual void Run(const Call& call) = 0;
+};
+using ScriptRunnerFactory = std::function<std::unique_ptr<ScriptRunner>()>;
+
+// One row of the command table.
+struct CommandSpec {
+  enum Flag : uint16_t {
+    kSession = 1 << 0,        // outside scripts, the client's node answers it
+    kNoScript = 1 << 1,       // scripts may not call it
+    kNeedsExecutor = 1 << 2,  // it runs on the leader's executor even if it only reads
+    kScans = 1 << 3,          // it reads a range or is slow, so it has a request of its own
+    kAnyKeyspace = 1 << 4,    // keyspaces without routing = redis offer it too
+    kBeforeAuth = 1 << 5,     // it needs no authentication
+    kRunsScript = 1 << 6,     // `access` is only an upper bound, and argument 2 counts its keys
+  };
+  // Positions in the arguments. A negative `last` counts from the end, and `first` = 0 means none.
+  struct Keys {
+    int first = 0;
+    int last = 0;
+    int step = 0;
+  };
+
+  [[nodiscard]] bool Has(Flag flag) const { return (flags & flag) != 0; }
+
+  std::string_view name;  // in lower case
+  int arity = 0;          // with the name; -n means at least n
+  void (*run)(const Call&) = nullptr;
+  internal::v1::RedisAccess access = internal::v1::REDIS_ACCESS_READ;
+  Keys keys{};
+  uint16_t flags = 0;
+  std::string_view group{};  // as in Redis's manual: "string", "generic", …
+};
+
+// Returns all commands, sorted by name.
+[[nodiscard]] std::span<const CommandSpec> CommandTable();
+// Ignores case. Returns null for a command that is not in the table.
+[[nodiscard]] const CommandSpec* FindCommand(std::string_view name);
+// Also checks the number of arguments. An error's message is the reply, such as "ERR unknown …".
+[[nodiscard]] absl::StatusOr<const CommandSpec*> CheckCommand(Arguments arguments);
+// Passes on each key that the command names, and for EXEC those of its queued commands.
+void ForEachKey(
+    const internal::v1::RedisCommand& command,
+    absl::FunctionRef<void(const CommandSpec& spec, uint32_t database, std::string_view name)>
+        take);
+
+// Runs a command that CheckCommand has accepted, if the environment's access allows it.
+void RunChecked(const CommandSpec& spec, const Call& call);
+// Checks and runs one command of a request, which may be an EXEC. For `cursor`, see Call.
+void RunCommand(const Environment& environment, const internal::v1::RedisCommand& command,
+                ReplyWriter& reply, std::string* cursor);
+
+// These enforce kCommandStepsMax and kReplyBytesMax. They return false if the command must stop,
+// for whatever reason; its reply is then dropped.
+bool SpendSteps(const Environment& environment, size_t steps);
+bool CheckReplyBytes(const Environment& environment, size_t bytes);
+
+// The handler of EVAL, SCRIPT and the like.
+void PassToScripts(const Call& call);
+
+}  // namespace quorate::redis
+
+#endif  // SERVER_REDIS_COMMAND_H_

@@ -1,0 +1,43 @@
+#ifndef SERVER_REDIS_EXECUTION_EXECUTION_H_
+#define SERVER_REDIS_EXECUTION_EXECUTION_H_
+
+#include <chrono>
+#include <cstddef>
+#include <memory>
+
+#include "common/callback.h"
+#include "internal/v1/redis.pb.h"
+#include "server/redis/command.h"
+#include "server/replication/cache_keeper.h"
+#include "server/replication/replica_host.h"
+
+namespace quorate::redis {
+
+// What the executors of a node depend on. The pointers must outlive them.
+struct ExecutionParts {
+  const Clock* clock = nullptr;
+  ReplicaHost* host = nullptr;
+  const DataStore* data = nullptr;
+  ScriptRunnerFactory scripts{};  // if it is empty, scripts are off in all keyspaces
+  CacheKeeper* caches = nullptr;  // needed if any keyspace is a cache
+};
+
+// One attempt at a request, at a node that has a replica of its partition.
+struct Execution {
+  std::shared_ptr<const internal::v1::ExecuteRequest> request{};
+  GroupId group{};
+  MonotonicTime deadline{};
+  // These are settings of the keyspace.
+  size_t value_bytes_max = 0;
+  bool allows_scripts = false;
+  bool is_cache = false;
+  // If set, the arguments of the request's one command are stored keys to evict.
+  bool evicts = false;
+  bool evicts_only_with_ttl = false;
+  // An error's outcome concerns only this attempt. REASON_CONFLICT asks for another one at once.
+  Callback<internal::v1::ExecuteResponse> done{};
+};
+
+}  // namespace quorate::redis
+
+#endif  // SERVER_REDIS_EXECUTION_EXECUTION_H_

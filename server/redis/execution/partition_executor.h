@@ -1,0 +1,97 @@
+#ifndef SERVER_REDIS_EXECUTION_PARTITION_EXECUTOR_H_
+#define SERVER_REDIS_EXECUTION_PARTITION_EXECUTOR_H_
+
+#include <cstdint>
+#include <deque>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "common/mutex.h"
+#include "common/periodic_task.h"
+#include "common/random.h"
+#include "server/redis/execution/effects_chain.h"
+#include "server/redis/execution/execution.h"
+#include "server/redis/execution/overlay.h"
+#include "server/replication/gate.h"
+
+namespace quorate::redis {
+
+// Runs the requests for one partition at its leader, one at a time and ahead of the log, and
+// proposes what they change. docs/internals/redis.md has the rules. It never runs a request again
+// after a failure: the client's node does that.
+//
+// Executors owns it, and closes it before the node's loops stop. Any thread may call it.
+class PartitionExecutor {
+ public:
+  // `parts` and `loop` must outlive it.
+  PartitionExecutor(const ExecutionParts* parts, Executor* loop, GroupId group, uint64_t seed)
+      : parts_(*parts), loop_(loop), group_(group), random_(seed) {}
+
+  // Admission control limits how many requests wait here.
+  void Submit(Execution execution);
+  // Fails all requests, now and later. It waits for the one that is running.
+  void Close();
+
+ private:
+  struct Queued {
+    Execution execution;
+    int misses = 0;  // how often it was set aside for the disk
+    bool is_slow = false;
+  };
+  // One batch while its requests run.
+  struct Draft;
+
+  void Enqueue(Queued queued);
+  // Runs `event` on the loop, and then whatever has become possible.
+  void Post(Task event);
+  void Drain();
+  void Advance();
+  [[nodiscard]] bool IsTurnOfSlow() const;
+  void BeginChain();
+  // Obtains a linearizable view, and runs the requests that arrived before it was asked for.
+  void Confirm();
+  void RunBatch(const ReplicaView& view);
+  void RunOne(Queued queued, Draft* draft);
+  static void Hold(Execution execution, internal::v1::ExecuteResponse response, bool has_written,
+                   Draft* draft);
+  void Propose(Draft draft);
+  void Prefetch(Queued queued, ReplicaId replica, std::string missed_key);
+  void FailQueued(const absl::Status& why);
+  // Enforces deadlines, and frees the memory of a former leader. Returns whether to go on.
+  bool Sweep();
+
+  const ExecutionParts& parts_;
+  Executor* const loop_;
+  const GroupId group_;
+
+  Mutex mutex_;
+  std::vector<Queued> arrived_ ABSL_GUARDED_BY(mutex_);
+  std::vector<Task> events_ ABSL_GUARDED_BY(mutex_);
+  bool is_scheduled_ ABSL_GUARDED_BY(mutex_) = false;
+  bool is_closed_ ABSL_GUARDED_BY(mutex_) = false;
+
+  // The rest is used inside the gate.
+  Gate gate_;
+  SeededRandom random_;
+  std::deque<Queued> queue_;
+  size_t confirmed_ = 0;      // this many of `queue_` may use the next view
+  bool awaits_host_ = false;  // for a view, or for the first entry of a chain
+  uint64_t term_ = 0;         // in which the chain began
+  EffectsChain chain_;
+  Overlay overlay_;
+  // Until then, each request has its own entry and waits for the one before, as a disk is full.
+  MonotonicTime one_by_one_until_;
+  // Requests that were undone because they took long. Each runs in a batch of its own, and then
+  // leaves as much time to the others, so that scripts that loop stop nobody else.
+  std::deque<Queued> slow_;
+  MonotonicTime slow_ended_;
+  Duration slow_took_{0};
+  bool has_quick_clients_ = false;         // a quick request has run since `slow_ended_`
+  std::unique_ptr<ScriptRunner> scripts_;  // null until it is needed
+  PeriodicTask sweeps_;
+};
+
+}  // namespace quorate::redis
+
+#endif  // SERVER_REDIS_EXECUTION_PARTITION_EXECUTOR_H_
