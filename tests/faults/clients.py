@@ -28,6 +28,14 @@ class Part:
 class Workload:
     about: str
     parts: tuple
+    uses_redis: bool = False  # its clients need the nodes' Redis ports
+
+    @property
+    def partitions(self) -> int:
+        return 1 if self.uses_redis else 4
+
+    def can_meet(self, nemesis: str) -> bool:
+        return not (self.uses_redis and nemesis == "repartition")
 
     def users(self):
         """Of the program outside of the cluster."""
@@ -36,6 +44,7 @@ class Workload:
 
 QUORUM = ("--replication", "quorum")
 SLOPPY = (*QUORUM, "--on-partition", "sloppy")
+REDIS = ("--routing", "redis", "--scripts", "on")
 ONE = ("--read", "one")
 
 
@@ -63,6 +72,8 @@ WORKLOADS = {
     "pacelc": Workload("four keyspaces at once, one of each PACELC class", (
         Part("register", label="PC/EC"), Part("session", (("--read", "any"),), "PC/EL"),
         Part("latest", (SLOPPY,), "PA/EC"), Part("latest", ((*SLOPPY, *ONE),), "PA/EL"))),
+    "redis": Workload("Redis pipelines, transactions and scripts, on few keys with short ttls",
+                      (Part("redis", (REDIS, (*REDIS, "--lease", "off"))),), uses_redis=True),
 }
 
 
@@ -86,6 +97,8 @@ class Clients:
                                              "--guest", f"{number}:{node.name}"), path))
 
     def program(self, inside, path, *more):
+        if self.run.workload.uses_redis:
+            more += ("--resp", ",".join(self.run.redis_endpoints))
         return children.start(
             [*inside, os.path.join(BIN, "history_load"), self.run.endpoints, self.keyspace, path,
              str(self.run.options.seed), "--workload", self.part.kind, *more],

@@ -75,6 +75,9 @@ def refuse_what_makes_no_sense(parser, options):
     if options.matrix:
         for option in ("workload", "nemesis", "seconds", "endpoints", "script"):
             refuse(option, "--matrix plays all there is, on clusters of its own")
+    workload = WORKLOADS[options.workload or "register"]
+    if workload.uses_redis:
+        refuse("endpoints", "the workload redis starts a cluster of its own")
     if options.endpoints:
         if options.proxies:
             parser.error("--proxies: is for clusters that are started, not for --endpoints")
@@ -92,6 +95,8 @@ def refuse_what_makes_no_sense(parser, options):
     if options.nodes is not None and options.nodes not in range(3, 10):
         parser.error("--nodes: 3 to 9; each key has three replicas")
     for name in options.nemesis or []:
+        if not workload.can_meet(name):
+            parser.error(f"--nemesis: {name} does not apply to the workload {options.workload}")
         least = 0 if options.endpoints else nemeses.ALL[name].nodes_min
         if (options.nodes or 3) < least:
             parser.error(f"--nemesis: {name} takes {least} nodes; --nodes {least}")

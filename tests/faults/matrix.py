@@ -12,7 +12,7 @@ import nemeses
 from clients import WORKLOADS
 
 RUN_S = 60
-RUNS_MAX = 44
+RUNS_MAX = 48
 
 
 def plan(seed, nodes):
@@ -22,7 +22,7 @@ def plan(seed, nodes):
     parts = RUNS_MAX // len(WORKLOADS)
     runs = []
     for workload in WORKLOADS:
-        order = rng.sample(names, len(names))
+        order = [name for name in rng.sample(names, len(names)) if WORKLOADS[workload].can_meet(name)]
         runs += [(workload, order[part::parts]) for part in range(parts)]
     return rng.sample(runs, len(runs))  # so that the first ones show something of all
 

@@ -6,6 +6,7 @@ from history import operations
 
 BIN_S = 0.25
 WRITES = {"write", "delete", "cas", "increment", "add", "txn"}
+REDIS_WRITES = {"SET", "INCR", "APPEND", "GETDEL", "RENAME", "PERSIST"}
 
 
 def quantile(times, share):
@@ -14,6 +15,8 @@ def quantile(times, share):
 
 def is_write(begin):
     """A transaction that only looks is a read."""
+    if begin["f"] == "redis":
+        return not REDIS_WRITES.isdisjoint(begin["value"][0].split())
     steps = begin["value"] if begin["f"] == "txn" else None
     return begin["f"] in WRITES and (steps is None or any(step[0] != "r" for step in steps))
 

@@ -60,6 +60,7 @@ class Run:
         self.cluster = None
         self.faults = []  # as the report shows them
         self.policies = []  # of the keyspaces
+        self.redis_endpoints = []
         self.lost = []  # ids of nodes whose folders are gone
         self.workload = WORKLOADS[options.workload]
         self.names = [part.label or part.kind for part in self.workload.parts]
@@ -104,6 +105,10 @@ class Run:
             self.cluster.close()
 
     def prepare(self, node):
+        if self.workload.uses_redis:
+            endpoint, command = f"{node.host}:{cluster.free_ports(1)[0]}", node.command
+            node.command = lambda *more: command("--resp", f"{endpoint}={KEYSPACE}", *more)
+            self.redis_endpoints.append(endpoint)
         nemeses.prepare(node, self.needed)
 
     @property
@@ -146,7 +151,7 @@ class Run:
     def create(self, keyspace, policy):
         self.policies.append(" ".join(policy))
         created = cluster.run([os.path.join(BIN, "kvctl"), "--timeout", "60s", "--output", "json", "keyspace", "create",
-                               keyspace, "--partitions", "4", *policy])
+                               keyspace, "--partitions", str(self.workload.partitions), *policy])
         if "keyspace-exists" in created.errors or (created.code == 0 and not created.json()["created"]):
             raise SystemExit(f"the keyspace {keyspace} is there already, and clients take an empty one; if it is of an "
                              f"earlier run: kvctl keyspace drop {keyspace}")

@@ -13,7 +13,7 @@ quorate_binary(paced_load SOURCES paced_load.cc
 
 quorate_binary(history_load
   SOURCES append_user.cc bank_user.cc history_load.cc history_record.cc history_user.cc merged_user.cc
-    register_user.cc session_user.cc set_user.cc
+    redis_user.cc register_user.cc session_user.cc set_user.cc
   DEPENDS quorate_client quorate_checkers quorate_runtime absl::strings nlohmann_json::nlohmann_json fmt::fmt
     Threads::Threads)
 
@@ -80,12 +80,15 @@ quorate_python_test(policy_test SECONDS 20)
 quorate_python_test(reclaim_test SECONDS 65)
 quorate_python_test(recover_test SECONDS 65)
 quorate_python_test(recovery_test)
+quorate_python_test(cache_test SECONDS 15)
+quorate_python_test(redis_keyspace_test GRPC SECONDS 30)
 quorate_python_test(refusals_test GRPC SECONDS 30)
 quorate_python_test(released_test)
 quorate_python_test(released_packages_test GRPC)
 set_tests_properties(integration.released_test integration.released_packages_test PROPERTIES LABELS released)
 quorate_python_test(repair_test)
 quorate_python_test(repartition_test GRPC SECONDS 60)
+quorate_python_test(resp_test GRPC SECONDS 60)
 quorate_python_test(sigkill_test SECONDS 70)
 quorate_python_test(sigstop_test SECONDS 50)
 quorate_python_test(snapshot_test)

@@ -137,6 +137,7 @@ class Node:
     host = "127.0.0.1"
     disk = None  # of its own (tests/faults/disks.py)
     programs = None  # another folder than BIN to take kvd from
+    resp_port = 0  # of the Redis port; 0: off
 
     def __init__(self, folder, name):
         self.name = name
@@ -163,6 +164,8 @@ class Node:
                    "--peer-listen", f"{self.host}:{self.peer_port}"]
         if self.join:
             command += ["--join", ",".join(self.join)]
+        if self.resp_port:
+            command += ["--resp", f"{self.host}:{self.resp_port}"]
         return command + list(more)
 
     def start(self, *more):
@@ -232,6 +235,11 @@ class Cluster:
         node = Node(self.folder, name)
         self.extra.append(node)
         return node
+
+    def enable_resp(self) -> None:
+        """Gives each node a Redis port from its next start on."""
+        for node in self.nodes:
+            (node.resp_port,) = free_ports(1)
 
     def start(self, *more):
         for node in self.nodes:

@@ -410,6 +410,28 @@ class DemoTest(BrowserTest):
         self.assert_code(DONE, run([*admin, "grant", "guest", "read", "demo"]))
         self.assertIn("greeting", [row["key"] for row in top(guest)["keys"]])
 
+    def test_a_redis_keyspace_offers_scripts_and_no_key_browser(self):
+        _, demo = self.serve([KVCTL, "demo", "--nodes", "1", "--output", "jsonl"])
+        console = self.serve([KVCTL, "--endpoints", demo["endpoints"][0], "--output", "json", "console"])[1]
+        self.open(console["url"] + "/keyspace/redis")
+        self.see("only Redis clients", "dd")
+        self.assertNotIn("Browse all keys", self.texts("main")[0])
+        self.assertEqual(self.browser.find_elements(By.NAME, "ttl_ms"), [])
+        Select(self.browser.find_element(By.NAME, "scripts")).select_by_visible_text("off")
+        self.press("Preview the change")
+        self.see("Lua scripts", "dialog[open]")
+
+    def test_a_cache_shows_its_budget_and_hit_rate(self):
+        _, demo = self.serve([KVCTL, "demo", "--nodes", "1", "--output", "jsonl"])
+        kvctl = [KVCTL, "--endpoints", demo["endpoints"][0], "--output", "json"]
+        for words in ("keyspace create pages --replicas 1 --partitions 1 --evict lru --budget 8GiB",
+                      "put pages a 1", "get pages a", "get pages b"):
+            run([*kvctl, *words.split()])
+        self.open(self.serve([*kvctl, "console"])[1]["url"] + "/keyspace/pages")
+        self.see("The hit rate of 2 reads is 50.0 %", "#size")
+        self.see("least recently used", "dd")
+        self.assertEqual(self.browser.find_element(By.NAME, "budget_bytes").get_attribute("value"), "8GiB")
+
     def cell(self, keyspace, node):
         """What the node's client gets of reads and of writes."""
         badges = self.texts(f"tr[data-keyspace={keyspace}] td:nth-of-type({node}) .badge")

@@ -38,7 +38,8 @@ from run import Run, RunOptions  # noqa: E402
 
 SECONDS = 12
 RUNS = (("register", "kill,halves"), ("append", "isolate-leader,pause,repartition"), ("quorum", "one-way,kill"),
-        ("bank", "power-all"), ("pacelc", "isolate,kill"), ("session", "halves,slow", "--proxies"))
+        ("bank", "power-all"), ("pacelc", "isolate,kill"), ("session", "halves,slow", "--proxies"),
+        ("redis", "kill,isolate-leader,pause"))
 
 
 def write_script(folder, text):
@@ -82,6 +83,8 @@ class FaultsTest(ClusterTest):
     def test_usage(self):
         for words in (("--workload", "nonsense"), ("--nemesis", "kill,nonsense"), ("--script", "/bin/true"),
                       ("--nemesis", "kill,ring", "--nodes", "3"), ("--nemesis", "move", "--nodes", "3"),
+                      ("--workload", "redis", "--nemesis", "repartition"),
+                      ("--workload", "redis", "--endpoints", "a:1"),
                       ("--nemesis", "script"), ("--matrix", "--workload", "bank"), ("--matrix", "--endpoints", "a:1"),
                       ("--endpoints", "a:1", "--nemesis", "kill"), ("--endpoints", "a:1", "--script", "not-there")):
             with self.subTest(words=words):

@@ -1,5 +1,5 @@
 // history_load HOST:PORT,… KEYSPACE FILE SEED [--workload W] [--users N]
-//              [--guest NUMBER:NAME] [--with FILE]…
+//              [--guest NUMBER:NAME] [--with FILE]… [--resp HOST:PORT,…]
 //
 // Logical clients use an empty keyspace through the client library, until SIGINT. Then all keys are
 // read, the history of what each client saw is written to FILE (docs/internals/formats.md) and
@@ -14,6 +14,7 @@
 //   siblings   the same where all concurrent values stay
 //   append-across, bank-across
 //              as append and bank, but across partitions, in transactions
+//   redis      pipelines, transactions and scripts, through the Redis ports given with --resp
 //
 // --users    clients at work at one time, 1 to 100; 6 if not said
 // --guest    more clients of the same keyspace, named after where they run. They begin when the
@@ -70,7 +71,8 @@ constexpr std::array kWorkloads = {Workload{"register", NewRegisterUser},
                                    Workload{"latest", NewLatestUser},
                                    Workload{"siblings", NewSiblingsUser},
                                    Workload{"append-across", NewAppendUser, true},
-                                   Workload{"bank-across", NewBankUser, true}};
+                                   Workload{"bank-across", NewBankUser, true},
+                                   Workload{"redis", NewRedisUser}};
 
 struct Options {
   HistoryTarget target;
@@ -98,6 +100,10 @@ bool ParseOption(std::string_view name, const std::string& value, Options* optio
     }
     options->new_user = found->new_user;
     options->target.is_spread = found->is_spread;
+    return true;
+  }
+  if (name == "--resp") {
+    options->target.redis_endpoints = absl::StrSplit(value, ',', absl::SkipEmpty());
     return true;
   }
   if (name == "--with") {
@@ -131,6 +137,9 @@ std::optional<Options> Parse(const std::vector<std::string>& words) {
     if (!ParseOption(words[i], words[i + 1], &options)) {
       return std::nullopt;
     }
+  }
+  if ((options.new_user == NewRedisUser) == options.target.redis_endpoints.empty()) {
+    return std::nullopt;
   }
   return options;
 }
@@ -223,8 +232,8 @@ int Main(int argc, char** argv) {
   }
   std::fputs(
       "usage: history_load HOST:PORT,… KEYSPACE FILE SEED [--workload "
-      "register|quorum|append|set|bank|session|latest|siblings|append-across|bank-across]\n"
-      "                    [--users N] [--guest NUMBER:NAME] [--with FILE]…\n",
+      "register|quorum|append|set|bank|session|latest|siblings|append-across|bank-across|redis]\n"
+      "                    [--users N] [--guest NUMBER:NAME] [--with FILE]… [--resp HOST:PORT,…]\n",
       stderr);
   return kUsage;
 }

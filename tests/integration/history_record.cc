@@ -7,6 +7,8 @@
 #include <system_error>
 #include <utility>
 
+#include "tests/sim/checkers/redis_request.h"
+
 namespace quorate {
 namespace {
 
@@ -87,6 +89,11 @@ void HistoryRecord::EndSteps(size_t operation, const client::Result& result,
   }
   MutexLock lock(&mutex_);
   history_.Ok(operation, std::move(steps), Now());
+}
+
+void HistoryRecord::EndWithReply(size_t operation, const std::string& reply) {
+  MutexLock lock(&mutex_);
+  sim::EndRedisRequest(&history_, operation, reply, Now());
 }
 
 void HistoryRecord::Count(const std::string& what) {

@@ -50,6 +50,8 @@ class HistoryRecord {
   // Of a transaction or scan: with what its reads saw.
   void EndSteps(size_t operation, const client::Result& result,
                 std::vector<sim::HistoryStep> steps);
+  // Of a Redis request.
+  void EndWithReply(size_t operation, const std::string& reply);
 
   void Count(const std::string& what);
   // Counts `what` if the call is done, else how it ended.

@@ -91,8 +91,9 @@ std::chrono::nanoseconds HistoryUser::PatienceLeft() {
   return std::max<std::chrono::nanoseconds>(kPause, *looks_since_ + kPatience - now);
 }
 
-void HistoryUser::ReadEach(const std::function<bool(const std::string& key)>& read) {
-  for (const std::string& key : record_->Keys()) {
+void HistoryUser::ReadEach(const std::vector<std::string>& keys,
+                           const std::function<bool(const std::string& key)>& read) {
+  for (const std::string& key : keys) {
     while (!read(key)) {
       if (PatienceLeft() <= kPause) {
         record_->AddViolation("cannot be read at the end: " + key);

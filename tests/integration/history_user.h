@@ -23,6 +23,8 @@ struct HistoryTarget {
   std::string keyspace;
   // Bank and append: keys share no hash tag, and transactions replace atomic batches.
   bool is_spread = false;
+  // The Redis ports that serve the keyspace.
+  std::vector<std::string> redis_endpoints{};
 };
 
 // Does one operation at a time, on one thread. Owned by the program.
@@ -61,7 +63,11 @@ class HistoryUser {
   void AwaitHints();
   // Calls `read` for each key that was used until it is served. Too few owners of a quorum keyspace
   // are told at once, also by a node that has not heard from them again yet.
-  void ReadEach(const std::function<bool(const std::string& key)>& read);
+  void ReadEach(const std::function<bool(const std::string& key)>& read) {
+    ReadEach(record_->Keys(), read);
+  }
+  void ReadEach(const std::vector<std::string>& keys,
+                const std::function<bool(const std::string& key)>& read);
   // Applies all operations or none: as a transaction if the keys are spread, else as a batch.
   client::BatchResult Atomically(const client::BatchOperations& operations,
                                  const client::TransactionOptions& options);
@@ -106,6 +112,9 @@ std::unique_ptr<HistoryUser> NewLatestUser(HistoryRecord* record, HistoryTarget 
 // The same where all concurrent values stay, and most writes replace what was read.
 std::unique_ptr<HistoryUser> NewSiblingsUser(HistoryRecord* record, HistoryTarget target,
                                              uint64_t seed);
+// Sends pipelines, transactions and scripts to the Redis ports.
+std::unique_ptr<HistoryUser> NewRedisUser(HistoryRecord* record, HistoryTarget target,
+                                          uint64_t seed);
 
 }  // namespace quorate
 

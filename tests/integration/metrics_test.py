@@ -83,6 +83,7 @@ class MetricsTest(cluster.ClusterTest):
     @classmethod
     def setUpClass(cls):
         cls.cluster = cluster.Cluster(3)
+        cls.cluster.enable_resp()
         try:
             for node in cls.cluster.nodes:
                 node.start("--slow-request-ms", "1")

@@ -12,6 +12,7 @@ import time
 
 import cluster
 import released
+import resp_client
 from cluster import CONDITION_FALSE, DONE, NOT_FOUND, PATIENCE_S, REFUSED, ClusterTest, wait_until
 from flood import end_process
 from history import operations
@@ -412,6 +413,7 @@ class ThirdReleasedTest(SecondReleasedTest):
 
     def assert_features_while_mixed(self, name):
         super().assert_features_while_mixed(name)
+        self.kvctl(NEW, "keyspace", "create", "redis", "--routing", "redis", code=REFUSED)
         self.assert_transactions_work(name)
         for maker, restorer in ((OLD, NEW), (NEW, OLD)):
             self.assert_backup_restores(f"{name}-by-{maker}", maker, restorer)
@@ -459,6 +461,26 @@ class ThirdReleasedTest(SecondReleasedTest):
             self.kvctl(restorer, "restore", store, keyspace, "--as", restored)
             self.assertTrue(self.kvctl(maker, "export", restored).bytes == self.kvctl(maker, "export", keyspace).bytes,
                             f"{restored} differs from {keyspace}")
+
+    def test_the_old_kvctl_does_a_redis_keyspace_no_harm(self):
+        self.start_old_cluster(1)
+        self.cluster.enable_resp()
+        self.restart(self.cluster.nodes[0], NEW)
+        self.wait_for_level()
+        self.users[NEW].create_keyspace("redis", "--routing", "redis", "--scripts", "on")
+        client = self.enterContext(resp_client.Client(self.cluster.nodes[0].resp_port))
+        self.assertEqual(client.call("SET", "a", "1", "EX", 3600), "OK")
+        self.kvctl(OLD, "put", "redis", "a", "2", code=REFUSED)
+        self.kvctl(OLD, "keyspace", "alter", "redis", "--lease", "off", "--wait")
+        self.assertEqual(client.call("EVAL", "return 1", 0), 1)
+        for version in (OLD, NEW):
+            self.kvctl(version, "backup", "create", self.path(version))
+        self.assertIn("later version", self.kvctl(OLD, "backup", "verify", self.path(NEW), code=REFUSED).errors)
+        for version in (OLD, NEW):
+            self.kvctl(version, "keyspace", "drop", "redis", "--yes")
+            self.kvctl(version, "restore", self.path(OLD), "redis")
+            self.assertEqual(client.pipeline([("GET", "a"), ("PERSIST", "a")]), [b"1", 1])
+            self.assertEqual(self.kvctl(NEW, "keyspace", "describe", "redis").json()["scripts"], "off")
 
     def test_kvctl_keeps_its_json_names(self):
         self.start_old_cluster(1)

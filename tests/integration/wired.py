@@ -72,9 +72,8 @@ class WiredNode(cluster.Node):
         return self.inside(*super().command("--insecure", *more))
 
 
-def start(nodes, prepare=lambda node: None):
-    """A cluster of such nodes, made and initialised; `nodes` is one that was not started. `prepare` is
-    called with each node before that."""
+def connect(nodes, prepare=lambda node: None):
+    """Gives such nodes to a cluster that was not started, and calls `prepare` with each."""
     ip("link", "set", "bridge", "up")
     ip("addr", "add", "10.77.0.254/24", "dev", "bridge")
     nodes.nodes = [WiredNode(nodes.folder, node.name) for node in nodes.nodes]
@@ -83,5 +82,10 @@ def start(nodes, prepare=lambda node: None):
         prepare(node)
     for node in nodes.nodes:
         node.join = [each.peer_address for each in nodes.nodes if each is not node]
+
+
+def start(nodes, prepare=lambda node: None):
+    """As `connect`, and then starts and initialises the cluster."""
+    connect(nodes, prepare)
     nodes.start_and_init()
     return nodes

@@ -49,6 +49,7 @@ void SimRuntime::StartLife() {
   for (size_t i = 0; i < options_.threads.readers; ++i) {
     runtime.readers.push_back(AddLoop(*life, "reader", microseconds(5), microseconds(500)));
   }
+  runtime.redis.push_back(AddLoop(*life, "redis", microseconds(5), microseconds(500)));
   runtime.network = life->port.get();
   runtime.env = life->env.get();
   runtime.boot_id = std::to_string(options_.node) + "." + std::to_string(boots_);

@@ -14,6 +14,7 @@
 #include "tests/sim/checkers/pair.h"
 #include "tests/sim/checkers/positions.h"
 #include "tests/sim/checkers/recency.h"
+#include "tests/sim/checkers/redis.h"
 #include "tests/sim/checkers/set.h"
 #include "tests/sim/checkers/siblings.h"
 
@@ -59,6 +60,8 @@ class Sorter {
         return "set";
       case HistoryOp::kScan:
         return accounts_.empty() || sets_.contains(entry.key) ? "set" : "bank";
+      case HistoryOp::kRedis:
+        return "redis";
       case HistoryOp::kTxn:
         return KindOfTxn(entry);
       case HistoryOp::kRead:
@@ -103,7 +106,7 @@ std::vector<KindResult> CheckHistory(const History& history) {
   static const std::map<std::string, CheckResult (*)(const History&)> checkers = {
       {"append", CheckAppend}, {"bank", CheckBank},         {"counter", CheckCounters},
       {"pair", CheckPairs},    {"recency", CheckRecency},   {"register", CheckRegisters},
-      {"set", CheckSets},      {"siblings", CheckSiblings},
+      {"set", CheckSets},      {"siblings", CheckSiblings}, {"redis", CheckRedis},
   };
   const Sorter sorter(history);
   std::map<std::string, History> by_kind;

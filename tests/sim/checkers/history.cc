@@ -56,6 +56,8 @@ std::string WhatIt(const HistoryEntry& entry) {
       return is_ok ? what + " = " + Show(entry.value) : what;
     case HistoryOp::kAdd:
       return what + " " + Show(entry.value);
+    case HistoryOp::kRedis:
+      return fmt::format("{}: {} = {}", what, Show(entry.expected), entry.value.value_or("?"));
     case HistoryOp::kScan:
     case HistoryOp::kTxn:
       break;
@@ -94,7 +96,8 @@ size_t History::Invoke(HistoryEntry entry) {
 
 void History::Ok(size_t operation, std::optional<std::string> read, std::chrono::nanoseconds now) {
   HistoryEntry& entry = entries_.at(operation);
-  if (entry.op == HistoryOp::kRead || entry.op == HistoryOp::kIncrement) {
+  if (entry.op == HistoryOp::kRead || entry.op == HistoryOp::kIncrement ||
+      entry.op == HistoryOp::kRedis) {
     entry.value = std::move(read);
   }
   entry.outcome = HistoryEnd::kOk;

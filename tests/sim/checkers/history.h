@@ -24,6 +24,7 @@ enum class HistoryOp : uint8_t {
   kAdd,        // `value` as an element to the set named `key`
   kScan,       // of the set or the accounts named `key`; `steps` are the reads it amounts to
   kTxn,        // all of `steps` at one moment
+  kRedis,      // the request `expected` on the keys of the group `key`; `value` is the reply
 };
 
 enum class HistoryEnd : uint8_t {
@@ -131,7 +132,7 @@ class History {
                 std::chrono::nanoseconds now);
   // Begins any operation; those of `entry` that belong to its end are still to come.
   size_t Invoke(HistoryEntry entry);
-  // `read`: what a read saw, or the sum of an increment; not looked at for other operations.
+  // `read`: what a read saw, the sum of an increment, or a Redis reply; otherwise ignored.
   void Ok(size_t operation, std::optional<std::string> read, std::chrono::nanoseconds now);
   // Transactions and scans: all steps, with what their reads saw.
   void Ok(size_t operation, std::vector<HistoryStep> steps, std::chrono::nanoseconds now);

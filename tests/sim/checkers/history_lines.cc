@@ -62,6 +62,8 @@ json ValueJson(const HistoryEntry& entry, bool with_reads) {
       return {TextJson(entry.expected), TextJson(entry.value)};
     case HistoryOp::kIncrement:
       return {entry.delta, with_reads ? NumberJson(entry.value) : json()};
+    case HistoryOp::kRedis:
+      return json::array({TextJson(entry.expected), with_reads ? TextJson(entry.value) : json()});
     case HistoryOp::kScan:
     case HistoryOp::kTxn:
       break;
@@ -249,11 +251,12 @@ class Reader {
                        .node = Text(line, "node")};
     entry.begin = time;
     const json value = line.value("value", json());
-    const bool is_pair = *op == HistoryOp::kCas || *op == HistoryOp::kIncrement;
+    const bool is_pair =
+        *op == HistoryOp::kCas || *op == HistoryOp::kIncrement || *op == HistoryOp::kRedis;
     if (is_pair && (!value.is_array() || value.size() != 2)) {
       return "value is no pair";
     }
-    if (*op == HistoryOp::kCas) {
+    if (*op == HistoryOp::kCas || *op == HistoryOp::kRedis) {
       entry.expected = TextOf(value[0]);
       entry.value = TextOf(value[1]);
     } else if (*op == HistoryOp::kIncrement) {
@@ -311,7 +314,7 @@ class Reader {
         return "value is no list of steps";
       }
       history_->Ok(operation, *std::move(steps), time);
-    } else if (op == HistoryOp::kIncrement) {
+    } else if (op == HistoryOp::kIncrement || op == HistoryOp::kRedis) {
       if (!value.is_array() || value.size() != 2) {
         return "value is no pair";
       }

@@ -14,14 +14,15 @@ namespace quorate::sim {
 template <class T>
 using Word = std::pair<T, std::string_view>;
 
-inline constexpr std::array<Word<HistoryOp>, 8> kOpNames = {{{HistoryOp::kRead, "read"},
+inline constexpr std::array<Word<HistoryOp>, 9> kOpNames = {{{HistoryOp::kRead, "read"},
                                                              {HistoryOp::kWrite, "write"},
                                                              {HistoryOp::kDelete, "delete"},
                                                              {HistoryOp::kCas, "cas"},
                                                              {HistoryOp::kIncrement, "increment"},
                                                              {HistoryOp::kAdd, "add"},
                                                              {HistoryOp::kScan, "scan"},
-                                                             {HistoryOp::kTxn, "txn"}}};
+                                                             {HistoryOp::kTxn, "txn"},
+                                                             {HistoryOp::kRedis, "redis"}}};
 inline constexpr std::array<Word<HistoryEnd>, 4> kEndNames = {{{HistoryEnd::kOk, "ok"},
                                                                {HistoryEnd::kFail, "fail"},
                                                                {HistoryEnd::kInfo, "info"},

@@ -1,7 +1,7 @@
 # Whole nodes and clients in one process.
 quorate_library(quorate_sim_cluster
-  SOURCES damage_injection.cc fault_injection.cc fault_schedule.cc file_harm.cc node_repair.cc partition_shape.cc plan_words.cc raft_observer.cc receipt_check.cc record_harm.cc sim_client.cc sim_cluster.cc sim_log_writer.cc sim_transport.cc sim_watch_line.cc
-  DEPENDS quorate_sim quorate_raft_testing quorate_node quorate_client quorate_errors fmt::fmt)
+  SOURCES damage_injection.cc fault_injection.cc fault_schedule.cc file_harm.cc node_repair.cc partition_shape.cc plan_words.cc raft_observer.cc receipt_check.cc record_harm.cc sim_client.cc sim_cluster.cc sim_log_writer.cc sim_redis_connection.cc sim_transport.cc sim_watch_line.cc
+  DEPENDS quorate_sim quorate_raft_testing quorate_node quorate_resp quorate_redis_scripts quorate_client quorate_errors fmt::fmt)
 
 # Runs that are drawn from a seed, or read from text.
 quorate_library(quorate_sim_run
@@ -39,6 +39,16 @@ quorate_test(sim_pressure_test
   LABELS sim-fast
   SOURCES filling_disk_test.cc overload_test.cc rewrites_test.cc ${QUORATE_SIM_MAIN}
   DEPENDS quorate_kvctl quorate_sim_run)
+
+quorate_test(sim_redis_test
+  LABELS sim-fast
+  SOURCES redis_test.cc ${QUORATE_SIM_MAIN}
+  DEPENDS quorate_kvctl quorate_sim_workloads)
+
+quorate_test(sim_cache_test
+  LABELS sim-fast
+  SOURCES cache_test.cc ${QUORATE_SIM_MAIN}
+  DEPENDS quorate_kvctl quorate_sim_workloads)
 
 quorate_test(sim_sampling_test
   LABELS sim-fast

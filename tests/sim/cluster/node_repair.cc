@@ -66,6 +66,12 @@ void NodeRepair::Begin() {
 }
 
 void NodeRepair::Look() {
+  for (uint32_t node = 1; node <= cluster_->size(); ++node) {
+    const PeerSelf self = cluster_->IsRunning(node) ? cluster_->node(node)->identity() : PeerSelf();
+    if (self.boot > newest_boots_[self.disk_id].boot) {
+      newest_boots_[self.disk_id] = self;
+    }
+  }
   const DiskDamage& damage = cluster_->damage();
   if (damage.node == 0 || !damage.done || asking_) {
     return;
@@ -114,7 +120,11 @@ void NodeRepair::LookAt(uint32_t node) {
   if (scheduler_->Now() - *up_since_ < kComesUpWithin) {
     return;
   }
-  if (cluster_->damage().undisturbed && !cluster_->node(node)->readiness().ready()) {
+  // A node without replicas is slow to notice that peers ignore it. Their logs say to restart it.
+  const PeerSelf self = cluster_->node(node)->identity();
+  const bool is_ignored = self.nonce != newest_boots_[self.disk_id].nonce;
+  if (cluster_->damage().undisturbed &&
+      (is_ignored || !cluster_->node(node)->readiness().ready())) {
     ++started_again_;
     return StartAgain(node);
   }

@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -62,6 +63,8 @@ class NodeRepair {
   SimNetwork* const network_;
   SimCluster* const cluster_;
   const std::function<void(const std::string&)> fail_;
+  // By disk id, the first process that had its highest boot counter. Peers ignore any other.
+  std::map<std::string, PeerSelf> newest_boots_;
   // Of the present damage.
   std::optional<MonotonicTime> up_since_;
   bool asking_ = false;

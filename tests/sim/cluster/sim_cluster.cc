@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "server/redis/scripts/lua_runner.h"
 #include "tests/sim/cluster/sim_log_writer.h"
 #include "tests/sim/cluster/sim_watch_line.h"
 #include "tests/sim/sim_env.h"
@@ -65,6 +66,7 @@ absl::Status SimCluster::Start(uint32_t node) {
   options.join.resize(founders_);
   options.version = "simulated";
   options.requires_tls = requires_tls_;
+  options.scripts = redis::NewLuaRunner;
   options.repair = repair_;
   options.purge = purge_;
   options.data_checks = {.interval = std::chrono::seconds(15),
@@ -125,6 +127,7 @@ void SimCluster::Crash(uint32_t node, CrashKind kind) {
   if (const auto watches = std::exchange(machine.watches, nullptr)) {
     watches->BreakAll(/*told=*/kind == CrashKind::kProcess);
   }
+  machine.redis_port.reset();
   machine.node.reset();
   ++lives_;
 }
@@ -164,6 +167,7 @@ void SimCluster::Stop(uint32_t node, CrashKind kind) {
 
 void SimCluster::EndStop(uint32_t node, CrashKind kind) {
   ++counts_.clean_stops;
+  At(node).redis_port.reset();
   machine(node).RunLoopsAtOnce();
   At(node).node->Stop();
   Crash(node, Affordable(node, kind));

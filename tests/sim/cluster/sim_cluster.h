@@ -21,6 +21,8 @@
 
 namespace quorate::sim {
 
+struct SimRedisPort;
+
 struct FaultCounts {
   uint64_t crashes = 0;
   uint64_t crashes_at_disk = 0;
@@ -110,8 +112,7 @@ class SimCluster {
   // Starts the process on machine `node`. An error means that the node refused its own folder.
   absl::Status Start(uint32_t node);
   void Crash(uint32_t node, CrashKind kind);
-  // Begins what a signal to stop begins: the node hands over what it leads and stops cleanly. Then
-  // `kind` befalls the machine.
+  // As SIGTERM: the node hands over what it leads and stops. Then `kind` befalls the machine.
   void Stop(uint32_t node, CrashKind kind);
   // Does what the fault says; one that does not fit (a crash of a crashed node) is passed over.
   absl::Status Inject(const Fault& fault);
@@ -148,6 +149,8 @@ class SimCluster {
   [[nodiscard]] static std::string AddressOf(uint32_t node);
   [[nodiscard]] std::vector<std::string> Addresses() const;
   [[nodiscard]] SimServer Resolve(const std::string& address);
+  // Null until a SimRedisConnection opens it.
+  std::shared_ptr<SimRedisPort>& redis_port(uint32_t node) { return At(node).redis_port; }
   // From now on clients' requests for keys are not routed: Detour says where they arrive.
   void SetUnrouted(bool on) { unrouted_ = on; }
   // The next machine that runs after the one of `address`. Empty: clients route.
@@ -214,7 +217,8 @@ class SimCluster {
     std::unique_ptr<SimRuntime> runtime;
     std::shared_ptr<RequestEntry> entry{};  // the process's; outlives its node
     std::unique_ptr<Node> node;
-    std::shared_ptr<ServedWatches> watches{};  // ends before its node
+    std::shared_ptr<ServedWatches> watches{};    // ends before its node
+    std::shared_ptr<SimRedisPort> redis_port{};  // so does this
     bool started_before = false;
   };
 

@@ -166,12 +166,15 @@ void MoveWorkload::Act(const ClusterState& state, const Task& task) {
   }
   // Every third move is one of a quorum keyspace, where there is one.
   const bool quorum = task.verb == "move" && (task.numbers[0] + task.numbers[1]) % 3 == 0;
+  // The same goes for moves and transfers, and a Redis keyspace.
+  const bool is_for_redis = tally_.reads_ok % 3 == 0;
   const client::KeyspaceInfo* keyspace = nullptr;
   for (const client::KeyspaceInfo& each : state.keyspaces) {
     if (each.name == context_.keyspace && keyspace == nullptr) {
       keyspace = &each;
     }
-    if (quorum && each.policy.replication == client::Replication::kQuorum) {
+    if ((quorum && each.policy.replication == client::Replication::kQuorum) ||
+        (is_for_redis && each.policy.routing == client::Routing::kRedis)) {
       keyspace = &each;
     }
   }
@@ -183,12 +186,12 @@ void MoveWorkload::Act(const ClusterState& state, const Task& task) {
     return;
   }
   task.verb == "move" ? Move(state, keyspace->name, partition, task)
-                      : Transfer(state, partition, task);
+                      : Transfer(state, keyspace->name, partition, task);
 }
 
 // Asks `redirected_to` if that is not 0, and then follows no further redirect.
-void MoveWorkload::Transfer(const ClusterState& state, const Partition& partition, const Task& task,
-                            uint64_t redirected_to) {
+void MoveWorkload::Transfer(const ClusterState& state, const std::string& keyspace,
+                            const Partition& partition, const Task& task, uint64_t redirected_to) {
   // A node names only the leaders of the partitions that it has a replica of.
   const auto known = state.leaders.find(partition.group_id);
   const uint64_t leader = redirected_to != 0             ? redirected_to
@@ -203,7 +206,7 @@ void MoveWorkload::Transfer(const ClusterState& state, const Partition& partitio
   ++under_way_;
   ++transfers_;
   client_.core().TransferLeader(
-      at->address, {.keyspace = context_.keyspace, .partition = partition.partition, .to_node = to},
+      at->address, {.keyspace = keyspace, .partition = partition.partition, .to_node = to},
       Within(task.timeout), [=, this](const client::TransferLeaderResult& result) {
         --under_way_;
         CountWrite(result.outcome);
@@ -214,7 +217,7 @@ void MoveWorkload::Transfer(const ClusterState& state, const Partition& partitio
         }
         const auto detail = DetailOf(result.status);
         if (detail && detail->leader().node_id() != 0 && redirected_to == 0 && !stopped()) {
-          Transfer(state, partition, task, detail->leader().node_id());
+          Transfer(state, keyspace, partition, task, detail->leader().node_id());
         }
       });
 }

@@ -55,8 +55,8 @@ class MoveWorkload final : public Workload {
   void Look();
   void Note(const client::ClusterState& state);
   void Act(const client::ClusterState& state, const Task& task);
-  void Transfer(const client::ClusterState& state, const client::Partition& partition,
-                const Task& task, uint64_t redirected_to = 0);
+  void Transfer(const client::ClusterState& state, const std::string& keyspace,
+                const client::Partition& partition, const Task& task, uint64_t redirected_to = 0);
   void Move(const client::ClusterState& state, const std::string& keyspace,
             const client::Partition& partition, const Task& task);
   void Drain(uint64_t node_id, bool undo, Duration timeout);

@@ -8,6 +8,7 @@
 #include "tests/sim/workloads/append_workload.h"
 #include "tests/sim/workloads/availability_workload.h"
 #include "tests/sim/workloads/bank_workload.h"
+#include "tests/sim/workloads/cache_workload.h"
 #include "tests/sim/workloads/churn_workload.h"
 #include "tests/sim/workloads/counter_workload.h"
 #include "tests/sim/workloads/expiry_workload.h"
@@ -20,6 +21,7 @@
 #include "tests/sim/workloads/move_workload.h"
 #include "tests/sim/workloads/pair_workload.h"
 #include "tests/sim/workloads/quorum_workload.h"
+#include "tests/sim/workloads/redis_workload.h"
 #include "tests/sim/workloads/register_workload.h"
 #include "tests/sim/workloads/repartition_workload.h"
 #include "tests/sim/workloads/ring_workload.h"
@@ -178,7 +180,14 @@ std::vector<WorkloadKind> ConsistencyKinds() {
           {"handoff", milliseconds(40), DrawHandoff, MakeWorkload<HandoffWorkload>, 0.4},
           {"monotonic", milliseconds(50), DrawMonotonic, MakeWorkload<MonotonicWorkload>, 0.4},
           {"siblings", milliseconds(40), DrawSiblings, MakeWorkload<SiblingsWorkload>, 0.4},
-          {"strict", milliseconds(40), DrawStrict, MakeWorkload<StrictWorkload>, 0.4}};
+          {"strict", milliseconds(40), DrawStrict, MakeWorkload<StrictWorkload>, 0.4},
+          {.name = "redis",
+           .gap = milliseconds(25),
+           .draw = DrawRedis,
+           .make = MakeRedisWorkload,
+           .share = 0.4,
+           .brings = {"operator"},
+           .prepare = PrepareRedis}};
 }
 
 std::vector<WorkloadKind> FeatureKinds() {
@@ -226,7 +235,15 @@ std::vector<WorkloadKind> FeatureKinds() {
            .share = 0.7,
            .drawn_knobs = {{"request_rows_max", {0, 256}}},
            .transacts = true,
-           .prepare = PrepareAvailability}};
+           .prepare = PrepareAvailability},
+          {.name = "cache",
+           .gap = milliseconds(50),
+           .draw = DrawCache,
+           .make = MakeCacheWorkload,
+           .share = 0.25,
+           .brings = {"operator"},
+           .transacts = true,
+           .prepare = PrepareCache}};
 }
 
 // Replicas are compared while `dead_node` is down. So what waits for all owners, or moves replicas

@@ -1,0 +1,195 @@
+// Redis clients on whole nodes, with one event at a time.
+#include <fmt/format.h>
+
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "gmock/gmock.h"
+#include "gtest/gtest.h"
+#include "tests/sim/checkers/redis_request.h"
+#include "tests/sim/cluster/operated_nodes.h"
+#include "tests/sim/cluster/sim_backup.h"
+#include "tests/sim/cluster/sim_redis_connection.h"
+#include "tools/kvctl/backup/backup_writer.h"
+#include "tools/kvctl/backup/restore.h"
+
+namespace quorate::sim {
+namespace {
+
+class RedisNodesTest : public ::testing::Test, protected OperatedNodes {
+ protected:
+  using Connection = std::shared_ptr<SimRedisConnection>;
+
+  RedisNodesTest() : OperatedNodes(/*seed=*/74, /*nodes=*/3) {}
+
+  void FoundRedis() {
+    client::Policy policy{.replicas = 3};
+    policy.routing = client::Routing::kRedis;
+    policy.scripts = client::ScriptUse::kOn;
+    FoundWith(policy);
+    scheduler_.RunFor(5 * kSecond);
+  }
+  Connection Connect(uint32_t machine, const std::string& keyspace = kExpiring) {
+    auto connection =
+        std::make_shared<SimRedisConnection>(&scheduler_, &network_, &cluster_, "redis", machine);
+    EXPECT_EQ(Call(connection, fmt::format("AUTH {} none", keyspace)), "+OK");
+    return connection;
+  }
+  std::string AwaitReply(const Connection& connection) {
+    std::optional<std::string> reply;
+    scheduler_.RunUntilTrue(
+        [&] { return reply || (reply = RedisRequest().TakeReply(&connection->input)); }, kTimeout);
+    return reply.value_or("no reply");
+  }
+  std::string Call(const Connection& connection, const std::string& line) {
+    connection->Send(line + "\r\n");
+    return AwaitReply(connection);
+  }
+  uint32_t Follower() { return Leader().machine % 3 + 1; }
+
+  // Makes one transfer after the other between the accounts, and counts them in `n`.
+  void KeepTransferring(const Connection& connection) {
+    const auto send = [this, line = connection.get()] {
+      line->Send(fmt::format("MULTI\r\nDECRBY k{} 7\r\nINCRBY k{} 7\r\nINCR n\r\nEXEC\r\n",
+                             transfers_ % kAccounts, transfers_ * transfers_ % 97));
+    };
+    connection->on_change = [this, send, line = connection.get()] {
+      RedisRequest transfer{.kind = RedisRequest::Kind::kExec};
+      transfer.commands.resize(3);
+      if (const auto reply = transfer.TakeReply(&line->input)) {
+        EXPECT_THAT(*reply, ::testing::StartsWith("*3|:"));
+        ++transfers_;
+        send();
+      }
+    };
+    send();
+  }
+  void ExpectBalanced(const std::string& keyspace, int64_t transfers_min) {
+    const Connection connection = Connect(1, keyspace);
+    int64_t sum = 0;
+    for (int64_t account = 0; account < kAccounts; ++account) {
+      sum += WholeNumber(Call(connection, fmt::format("GET k{}", account))).value_or(INT32_MAX);
+    }
+    EXPECT_EQ(sum, 0) << keyspace;
+    EXPECT_GT(WholeNumber(Call(connection, "INCR n").substr(1)), transfers_min) << keyspace;
+    EXPECT_EQ(Call(connection, "PERSIST lasting"), ":1") << keyspace;
+  }
+
+  static constexpr int64_t kAccounts = 100;
+  int64_t transfers_ = 0;
+};
+
+TEST_F(RedisNodesTest, ALeadersCrashIsOnlyAPauseAtOtherNodes) {
+  FoundRedis();
+  // The crash meets each step of the request.
+  for (int round = 1; round <= 20; ++round) {
+    const uint32_t leader = Leader().machine;
+    const Connection connection = Connect(Follower());
+    EXPECT_EQ(Call(connection, "DEL lock"), round == 1 ? ":0" : ":1");
+    connection->Send("SET lock 1 NX\r\nINCR n\r\nGET n\r\n");
+    scheduler_.RunFor(round * std::chrono::microseconds(250));
+    cluster_.Crash(leader, CrashKind::kPowerLoss);
+    EXPECT_EQ(AwaitReply(connection), "+OK");
+    EXPECT_EQ(AwaitReply(connection), fmt::format(":{}", round));
+    ASSERT_EQ(AwaitReply(connection), std::to_string(round));
+    StartAll();
+    scheduler_.RunFor(3 * kSecond);
+  }
+}
+
+TEST_F(RedisNodesTest, AnUnknownOutcomeIsAnErrorBeforeTheClose) {
+  FoundRedis();
+  const uint32_t leader = Leader().machine;
+  const Connection connection = Connect(leader);
+  EXPECT_EQ(Call(connection, "INCR n"), ":1");
+  CrashAll(CrashKind::kPowerLoss, leader);
+  EXPECT_THAT(Call(connection, "INCR n"), ::testing::StartsWith("-UNKNOWN"));
+  EXPECT_TRUE(connection->closed());
+  EXPECT_THAT(Call(Connect(leader), "INCRBY n 10"), ::testing::StartsWith("-TRYAGAIN"));
+  StartAll();
+  EXPECT_THAT(Call(Connect(leader), "GET n"), ::testing::AnyOf("1", "2"));
+}
+
+TEST_F(RedisNodesTest, ANodeThatHasNotJoinedSaysToTryAgain) {
+  ASSERT_TRUE(cluster_.Start(1).ok());
+  const auto connection =
+      std::make_shared<SimRedisConnection>(&scheduler_, &network_, &cluster_, "redis", 1);
+  EXPECT_THAT(Call(connection, "INCR n"), ::testing::StartsWith("-TRYAGAIN"));
+}
+
+// The checker of histories lets a key stay, and an EXEC fail, without cause.
+TEST_F(RedisNodesTest, WithoutFaultsAKeyExpiresAndAWatchHolds) {
+  FoundRedis();
+  const Connection connection = Connect(Follower());
+  EXPECT_EQ(Call(connection, "SET a 1 PX 50"), "+OK");
+  EXPECT_EQ(Call(connection, "WATCH b"), "+OK");
+  scheduler_.RunFor(std::chrono::milliseconds(50));
+  EXPECT_EQ(Call(connection, "GET a"), "nil");
+  EXPECT_EQ(Call(connection, "MULTI"), "+OK");
+  EXPECT_EQ(Call(connection, "INCR b"), "+QUEUED");
+  EXPECT_EQ(Call(connection, "EXEC"), "*1|:1");
+}
+
+TEST_F(RedisNodesTest, FullDisksRefuseNewDataButAllowReadsAndDeletes) {
+  for (uint32_t machine = 1; machine <= 3; ++machine) {
+    cluster_.machine(machine).disk().SetSize(24 << 20);
+  }
+  FoundRedis();
+  const auto leave_free = [this](uint64_t bytes) {
+    for (uint32_t machine = 1; machine <= 3; ++machine) {
+      cluster_.machine(machine).disk().LeaveFree(bytes);
+    }
+    scheduler_.RunFor(20 * kSecond);
+  };
+  const Connection connection = Connect(Follower());
+  const std::string value(1000, 'v');
+  EXPECT_EQ(Call(connection, fmt::format("MSET k0 {0} k1 {0}", value)), "+OK");
+  leave_free(3 << 20);
+  EXPECT_THAT(Call(connection, "SET more " + value), ::testing::StartsWith("-OOM"));
+  EXPECT_EQ(Call(connection, "EXISTS more"), ":0");
+  // Each command of a pipeline is judged alone.
+  connection->Send(fmt::format("GET k0\r\nSET more {}\r\nDEL k0\r\n", value));
+  EXPECT_EQ(AwaitReply(connection).size(), value.size());
+  EXPECT_THAT(AwaitReply(connection), ::testing::StartsWith("-OOM"));
+  EXPECT_EQ(AwaitReply(connection), ":1");
+  EXPECT_EQ(Call(connection, "FLUSHALL"), "+OK");
+  leave_free(20 << 20);
+  EXPECT_EQ(Call(connection, "SET more " + value), "+OK");
+  for (uint32_t machine = 1; machine <= 3; ++machine) {
+    EXPECT_EQ(cluster_.machine(machine).disk().counts().writes_without_space, 0) << machine;
+  }
+}
+
+TEST_F(RedisNodesTest, BackupsAndClonesHoldWholeTransfers) {
+  FoundRedis();
+  EXPECT_EQ(Call(Connect(1), "SET lasting 1 EX 3600"), "+OK");
+  const std::vector<Connection> connections = {Connect(1), Connect(2), Connect(3)};
+  for (const Connection& connection : connections) {
+    KeepTransferring(connection);
+  }
+  ASSERT_TRUE(scheduler_.RunUntilTrue([this] { return transfers_ > 2 * kAccounts; }, kTimeout));
+  terminal_.Run([&](kvctl::ClusterLink& link) {
+    MemoryStore store;
+    kvctl::BackupWriter writer(
+        &link, &store,
+        {.names = {kExpiring}, .follow_for = absl::Hours(1), .file_bytes = 500, .seed = 1});
+    ASSERT_EQ(writer.Save().status(), absl::OkStatus());
+    const int64_t before_clone = transfers_;
+    ASSERT_EQ(kvctl::Clone(&link, kExpiring, "clone", {}, 3).status(), absl::OkStatus());
+    const int64_t before_changes = transfers_;
+    EXPECT_GT(before_changes, before_clone);
+    ASSERT_EQ(writer.Save().status(), absl::OkStatus());
+    for (const Connection& connection : connections) {
+      connection->Close();
+    }
+    ASSERT_EQ(kvctl::Restore(&link, &store, {.keyspace = kExpiring, .as = "restored"}).status(),
+              absl::OkStatus());
+    scheduler_.RunFor(kSecond);
+    ExpectBalanced("clone", before_clone);
+    ExpectBalanced("restored", before_changes);
+  });
+}
+
+}  // namespace
+}  // namespace quorate::sim
