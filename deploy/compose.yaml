@@ -5,6 +5,7 @@
 #   docker compose -f deploy/compose.yaml up -d
 #
 # With Prometheus and Grafana: add -f deploy/compose.monitoring.yaml.
+# With a port for Redis clients: add -f deploy/compose.redis.yaml.
 
 x-node: &node
   image: ${QUORATE_IMAGE:-localhost/quorate:latest}

@@ -3,6 +3,7 @@
 import json
 import os
 import random
+import socket
 import sys
 import time
 from collections.abc import Callable
@@ -206,8 +207,13 @@ class Scenario:
         self.verify(5)
 
     def install_without_tls(self) -> None:
-        run("helm", "install", "plain", CHART, "--set=image=any,insecure=true,minReadySeconds=0,options.cores=2", *WAIT)
+        run("helm", "install", "plain", CHART, "--set=image=any,insecure=true,minReadySeconds=0,options.cores=2",
+            "--set=redis.enabled=true", *WAIT)
         self.kvctl(f"health --wait {PATIENCE_S}s", "plain")
+        with socket.create_connection((self.pods()["plain-0"], 6379), PATIENCE_S) as connection:
+            connection.sendall(b"GET greeting\r\n")
+            reply = connection.recv(1024)
+            assert b"keyspace create redis" in reply, reply
 
 
 def main() -> int:

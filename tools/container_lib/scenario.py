@@ -27,6 +27,7 @@ _PROMETHEUS_TAG = "localhost/quorate-test-prometheus:latest"
 _FILES = ("compose.yaml",)
 _FILES_WITH_MONITORING = ("compose.yaml", "compose.monitoring.yaml")
 _FILES_WITH_TLS = ("compose.yaml", "compose.secure.yaml")
+_FILES_WITH_REDIS = ("compose.yaml", "compose.redis.yaml")
 _BUILD = os.path.join("build", "release")
 _NODES = ("node-1", "node-2", "node-3")
 
@@ -131,9 +132,11 @@ class Cluster:
 
     def __init__(self, engine):
         self.engine = engine
-        *ports, self.prometheus_port = _free_ports(len(_NODES) + 1)
+        *ports, self.prometheus_port = _free_ports(2 * len(_NODES) + 1)
+        self.redis_ports = ports[len(_NODES):]
         self.ports = dict(zip(_NODES, ports))
         self._variables = {f"QUORATE_HTTP_{i}": str(self.ports[f"node-{i}"]) for i in (1, 2, 3)}
+        self._variables |= {f"QUORATE_REDIS_{i}": str(port) for i, port in enumerate(self.redis_ports, 1)}
         self._variables["QUORATE_IMAGE"] = _TAG
         self._variables["PROMETHEUS_IMAGE"] = _PROMETHEUS_TAG
         self._variables["PROMETHEUS_PORT"] = str(self.prometheus_port)
@@ -228,6 +231,20 @@ def _check_metrics(cluster):
     expect(True, "Prometheus has the alert rules")
 
 
+def _check_redis(cluster: Cluster) -> None:
+    cluster.kvctl("keyspace", "create", "redis", "--routing", "redis")
+    cluster.compose("down", files=_FILES_WITH_MONITORING)
+    cluster.up(_FILES_WITH_REDIS)
+
+    def takes_a_write(port: int) -> bool:
+        with socket.create_connection(("127.0.0.1", port), _PATIENCE_SECONDS) as connection:
+            connection.sendall(b"SET greeting hello\r\n")
+            return connection.recv(1) == b"+"
+
+    wait_for("all nodes serve Redis clients", _PATIENCE_SECONDS, lambda: all(map(takes_a_write, cluster.redis_ports)))
+    expect(True, "all nodes serve Redis clients")
+
+
 def _check_secure(cluster: Cluster) -> None:
     cluster.compose("down", "-v", files=_FILES_WITH_MONITORING)
     shutil.rmtree(cluster.secrets, ignore_errors=True)
@@ -271,6 +288,7 @@ def run(full):
         cluster.up()
         _check_failures(cluster)
         _check_metrics(cluster)
+        _check_redis(cluster)
         _check_secure(cluster)
     except shell.Failure:
         with contextlib.suppress(shell.Failure):

@@ -3,6 +3,7 @@
 import os
 import signal
 import time
+from collections.abc import Container
 
 import ports
 import processes
@@ -11,10 +12,18 @@ from kvctl import Kvctl
 from screen import QuickstartError
 
 START_SECONDS_MAX = 180
+REDIS_PORT = 6379
 
 
 def address(base_port, node, offset=0):
     return f"127.0.0.1:{base_port + 10 * (node - 1) + offset}"
+
+
+def resp_port(base_port: int, node: int, taken: Container[int]) -> int | None:
+    """A free port for the node's Redis clients: the usual one for node 1, else one of the node's spare ports."""
+    first = base_port + 10 * (node - 1)
+    usual = [REDIS_PORT] if node == 1 and not base_port <= REDIS_PORT < base_port + 90 else []
+    return next((port for port in (*usual, *range(first + 3, first + 10)) if port not in taken), None)
 
 
 class Cluster:
@@ -57,8 +66,11 @@ class Cluster:
         return command + (["--join", ",".join(others)] if others else [])
 
     def start(self, node):
+        port = resp_port(self._folder.base_port, node, ports.listeners())
+        resp = ["--resp", f"127.0.0.1:{port}"] if port else []
         with processes.interrupts_held():
-            process, entry = processes.start(self._command(node), self._log(node))
+            process, entry = processes.start(self._command(node) + resp, self._log(node))
+            entry["resp_port"] = port
             self._children[node] = process
             self._folder.running[node] = entry
             self._folder.save()

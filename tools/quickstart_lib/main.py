@@ -2,6 +2,7 @@
 
 import argparse
 import os
+import shlex
 import signal
 import sys
 import time
@@ -104,6 +105,22 @@ def compare(cluster, folder, wanted, fresh):
     return different
 
 
+def offer_redis(cluster: nodes.Cluster, folder: state.DataFolder, replicas: int) -> str:
+    """Creates the keyspace for Redis clients. Returns a command to try, or a comment on why there is none."""
+    port = folder.running[1].get("resp_port")
+    if not port:
+        return "# Node 1 has no port for Redis clients: use --stop, and run quickstart again."
+    if not any(each["name"] == "redis" for each in cluster.kvctl.json("keyspace", "list")["keyspaces"]):
+        created, error = cluster.kvctl.try_json("keyspace", "create", "redis", "--routing", "redis", "--scripts", "on",
+                                                "--replicas", str(replicas))
+        if created is None:  # other nodes may still run an earlier version
+            return f"# There is no keyspace for Redis clients: {' '.join(error.split())}"
+    tls = ["--tls"] if cluster.credentials else []
+    for name, path in cluster.credentials.items():
+        tls += ["--" + name.removeprefix("KVCTL_").lower(), path]
+    return shlex.join(["redis-cli", "-p", str(port), *tls, "incr", "visits"])
+
+
 def run(folder):
     screen.step("Ports and build")
     binaries = os.path.join(ROOT, "build", "release", "bin")
@@ -121,13 +138,14 @@ def run(folder):
         after = compare(cluster, folder, wanted, fresh)
         if after != before:
             raise QuickstartError(f"{len(after ^ before)} records changed through the failure")
+        redis_line = offer_redis(cluster, folder, replicas)
     except BaseException:
         cluster.abandon()
         raise
-    farewell(folder, cluster)
+    farewell(folder, cluster, redis_line)
 
 
-def farewell(folder, cluster):
+def farewell(folder, cluster, redis_line):
     where = "" if folder.path == default_data_dir() else f" --data-dir {folder.path}"
     binary = os.path.relpath(os.path.join(ROOT, "build", "release", "bin"))
     credentials = "".join(f"\n   export {name}={path}" for name, path in cluster.credentials.items())
@@ -140,6 +158,7 @@ def farewell(folder, cluster):
    kvctl put {KEYSPACE} my-key 'my value'
    kvctl locate {KEYSPACE} my-key
    kvctl partition list {KEYSPACE}
+   {redis_line}
 
    ./tools/quickstart --stop{where}     stops the nodes, keeps the data
    ./tools/quickstart --clean{where}    stops them and deletes the data

@@ -7,6 +7,7 @@ import types
 import unittest
 
 import catalogue
+import cluster
 import main
 import screen
 from screen import QuickstartError
@@ -43,6 +44,13 @@ class CompareTest(unittest.TestCase):
 
     def test_what_users_changed_later_is_told_and_kept(self):
         self.assertEqual(self.compare({b"a": b"9", b"c": b"3"}, fresh=False), {b"a", b"b"})
+
+
+class RespPortTest(unittest.TestCase):
+    def test_only_the_first_node_gets_the_usual_port_and_only_if_it_is_free(self) -> None:
+        self.assertEqual([cluster.resp_port(7400, node, ()) for node in (1, 2)], [6379, 7413])
+        self.assertEqual(cluster.resp_port(7400, 1, {6379, 7403}), 7404)
+        self.assertEqual(cluster.resp_port(6369, 1, ()), 6372)
 
 
 class ProgressTest(unittest.TestCase):

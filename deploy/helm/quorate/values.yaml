@@ -17,6 +17,11 @@ tls:
 # Without TLS, this must be true. Anyone who reaches a pod can then read and write everything.
 insecure: false
 
+# Serves Redis clients on port 6379 of the Service RELEASE-redis. You create the keyspace.
+redis:
+  enabled: false
+  keyspace: redis
+
 # Each pod's volume. Kubernetes refuses to change these after the installation.
 storage:
   size: 20Gi

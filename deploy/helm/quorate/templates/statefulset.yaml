@@ -68,10 +68,16 @@ spec:
             - {name: KVD_TLS_CERT, value: /run/quorate/tls.crt}
             - {name: KVD_TLS_KEY, value: /run/quorate/tls.key}
             {{- end }}
+            {{- if (.Values.redis).enabled }}
+            - {name: KVD_RESP, value: "0.0.0.0:6379={{ .Values.redis.keyspace | default "redis" }}"}
+            {{- end }}
           ports:
             - {name: client, containerPort: 7400}
             - {name: http, containerPort: 7401}
             - {name: peer, containerPort: 7402}
+            {{- if (.Values.redis).enabled }}
+            - {name: redis, containerPort: 6379}
+            {{- end }}
           # Both pages answer in plaintext and without a user, also on a node that requires TLS.
           startupProbe:
             httpGet: {path: /healthz, port: http}
