@@ -10,9 +10,11 @@ import unittest
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 
 import builds  # noqa: E402
+import cache_hits  # noqa: E402
 import figures  # noqa: E402
 import main  # noqa: E402
 import redis_server  # noqa: E402
+import redis_speed  # noqa: E402
 import servers  # noqa: E402
 import slow_disk  # noqa: E402
 import tables  # noqa: E402
@@ -232,6 +234,17 @@ class TableTest(unittest.TestCase):
         lines = text.strip().split("\n")
         self.assertEqual(len(lines), 3)
         self.assertEqual(len({len(line) for line in lines}), 1)
+
+
+class RedisPortTest(unittest.TestCase):
+
+    def test_takes_ratios_within_each_round(self):
+        rates = {"SET | 64": {"leader": [10, 40, 90], "follower": [5, 5, 5], "Valkey": [20, 10, 100]}}
+        self.assertIn("| SET | 64 | 0.90 (0.50–4.00) | 0.25 (0.05–0.50) |", redis_speed.tables(rates, ["Valkey"]))
+
+    def test_exact_lru_evicts_the_key_that_was_used_longest_ago(self):
+        model = cache_hits.ExactLru(room=2)
+        self.assertEqual([model.hits_of(batch) for batch in ([1, 1, 2], [1], [3], [1], [2])], [0, 1, 0, 1, 0])
 
 
 class PortTest(unittest.TestCase):

@@ -40,7 +40,7 @@ def work(nodes: servers.Quorate, keys: int, name: str, *words: str) -> dict[str,
             f"{name}: server CPU µs": used / done["operations"] * 1e6}
 
 
-def _peak_mebibytes(pid: int) -> float:
+def peak_mebibytes(pid: int) -> float:
     with open(f"/proc/{pid}/status", encoding="utf-8") as status:
         return next(int(line.split()[1]) for line in status if line.startswith("VmHWM:")) / 1024
 
@@ -51,7 +51,7 @@ def _round(nodes: servers.Quorate, keys: int, seconds: float, seed: int) -> dict
         for clients in CLIENTS:
             found |= work(nodes, keys, f"{operation}, {clients} clients", "run", "--operation", operation, "--clients",
                           str(clients), "--seconds", str(seconds), "--warm-up", "0", "--seed", str(seed + clients))
-    found["peak memory of a node, MiB"] = max(map(_peak_mebibytes, nodes.pids))
+    found["peak memory of a node, MiB"] = max(map(peak_mebibytes, nodes.pids))
     found["from SIGKILL of all to healthy, ms"] = nodes.kill_and_restart() * 1000
     processor_seconds_when_idle(nodes)
     return found

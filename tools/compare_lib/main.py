@@ -12,6 +12,7 @@ import time
 
 import backups
 import builds
+import cache_hits
 import cores
 import figures
 import growth
@@ -19,6 +20,7 @@ import imports
 import libraries
 import overload
 import redis_server
+import redis_speed
 import servers
 import slow_disk
 import tables
@@ -40,20 +42,7 @@ TRANSACTIONS: list[Series] = [("spread", ("put", "transaction", "transfer")),
                               *((name, ("transfer",)) for name in ("etcd", "spread-pipeline", "quorate"))]
 
 
-def parse(arguments):
-    def numbers(text):
-        values = [int(word) for word in text.split(",")]
-        if any(value < 1 for value in values):
-            raise ValueError(text)
-        return values
-
-    parser = argparse.ArgumentParser(prog="tools/compare", description=(
-        "Measures Quorate beside etcd, Redis and an echo server, in one run on this machine."))
-    parser.add_argument("--quick", action="store_true", help="one round of half-second runs")
-    parser.add_argument("--rounds", type=int, help="default 5")
-    parser.add_argument("--seconds", type=float, help="counted in each run; default 3")
-    parser.add_argument("--clients", type=numbers, default=[1, 16, 64, 256], metavar="N,…")
-    parser.add_argument("--value-bytes", type=numbers, metavar="N,…", help="default 100,1024")
+def add_comparisons(parser: argparse.ArgumentParser) -> None:
     others = parser.add_mutually_exclusive_group()
     others.add_argument("--modes", action="store_true",
                         help="instead of other servers: keyspaces with other promises")
@@ -70,6 +59,10 @@ def parse(arguments):
                         help="beside etcd alone: the puts answered in time, up to three times capacity")
     others.add_argument("--cores", type=int, metavar="N",
                         help="one node with the threads of so many cores: its busiest threads and locks")
+    others.add_argument("--redis", action="store_true",
+                        help="redis-benchmark on the Redis port, beside Valkey or Redis, and Kvrocks")
+    others.add_argument("--cache", choices=("lru", "lfu"),
+                        help="beside exact LRU: a cache whose budget is ten times the node's memory limit")
     others.add_argument("--against", metavar="COMMIT",
                         help="instead of other servers: this tree as it was at that commit")
     others.add_argument("--against-programs", metavar="FOLDER",
@@ -78,6 +71,23 @@ def parse(arguments):
                         help="instead of other servers: a cluster with so much data beside one with a tenth")
     others.add_argument("--backup", type=float, metavar="GB",
                         help="instead of other servers: backup and restore of so much data beside export and import")
+
+
+def parse(arguments):
+    def numbers(text):
+        values = [int(word) for word in text.split(",")]
+        if any(value < 1 for value in values):
+            raise ValueError(text)
+        return values
+
+    parser = argparse.ArgumentParser(prog="tools/compare", description=(
+        "Measures Quorate beside etcd, Redis and an echo server, in one run on this machine."))
+    parser.add_argument("--quick", action="store_true", help="one round of half-second runs")
+    parser.add_argument("--rounds", type=int, help="default 5")
+    parser.add_argument("--seconds", type=float, help="counted in each run; default 3")
+    parser.add_argument("--clients", type=numbers, default=[1, 16, 64, 256], metavar="N,…")
+    parser.add_argument("--value-bytes", type=numbers, metavar="N,…", help="default 100,1024")
+    add_comparisons(parser)
     parser.add_argument("--peers", action="store_true", help="with --against: the other servers too")
     parser.add_argument("--rate", type=float, help="open loop: so many operations a second; leaves Redis out")
     parser.add_argument("--expiry", action="store_true",
@@ -111,6 +121,8 @@ def check_together(parser: argparse.ArgumentParser, options: argparse.Namespace)
     if alone and (options.expiry or watching_series(options)):
         parser.error("--ceiling, --ycsb, --transactions, --libraries, --slow-disk, --overload and --cores go with no "
                      "other one")
+    if (options.redis or options.cache) and (options.expiry or watching_series(options)):
+        parser.error("--redis and --cache go with no other comparison")
     if options.cores is not None and options.cores < 1:
         parser.error("--cores must be above 0")
     if watching_series(options) and (options.modes or options.expiry or options.against or options.against_programs):
@@ -199,7 +211,8 @@ class Comparison:
         self.quorate = self.before = self.expiring = self.echo = self.etcd = self.redis = None
         self.versions = {"quorate": output_of([os.path.join(BINARIES, "kvd"), "--version"]),
                          "commit": output_of(["git", "describe", "--always", "--dirty"])}
-        if any((options.growth, options.backup, options.slow_disk, options.overload, options.cores, options.libraries)):
+        if any((options.growth, options.backup, options.slow_disk, options.overload, options.cores, options.libraries,
+                options.redis, options.cache)):
             return
         if options.against:
             commit = builds.commit_of(options.against)
@@ -360,6 +373,10 @@ def own_tables(comparison: Comparison, options: argparse.Namespace, folder: str)
         return growth.compare(BINARIES, options.growth, options.rounds, options.seconds, folder)
     if options.libraries:
         return libraries.compare(BINARIES, options.rounds, options.seconds, folder)
+    if options.redis:
+        return redis_speed.compare(BINARIES, options.rounds, options.seconds, folder)
+    if options.cache:
+        return cache_hits.compare(BINARIES, options.cache, options.quick, folder)
     if options.slow_disk:
         chart = os.path.join("build", "compare", "slow-disk.svg")
         return slow_disk.compare(BINARIES, options.rounds, options.seconds, folder, chart)

@@ -9,6 +9,8 @@ import time
 import servers
 
 PACKAGES = ("redis-server", "redis-tools", "liblzf1", "libatomic1")
+# Goes before the command of a server, so that it cannot take all of the machine's memory.
+MEMORY_CAP = ("prlimit", f"--data={4 << 30}")
 PIPELINE = 16
 COMMANDS = {"get": "get", "put": "set"}
 
@@ -28,14 +30,18 @@ def figures_in(output: str) -> dict[str, float]:
         raise servers.CompareError(f"redis-benchmark printed no figures: {output[-300:]!r}") from None
 
 
+def environment_for(programs: str) -> dict[str, str]:
+    """The variables with which the unpacked programs of this folder find their libraries."""
+    return {**os.environ, "LD_LIBRARY_PATH": ":".join(glob.glob(os.path.join(programs, "..", "lib", "*-linux-*")))}
+
+
 class Redis(servers.Servers):
     """One copy and no replication: a ceiling, not an equal."""
 
     def __init__(self, folder: str, program: str, keys: int) -> None:
         super().__init__(folder)
         self._programs = os.path.dirname(os.path.abspath(program))
-        libraries = glob.glob(os.path.join(self._programs, "..", "lib", "*-linux-*"))
-        self._environment = {**os.environ, "LD_LIBRARY_PATH": ":".join(libraries)}
+        self._environment = environment_for(self._programs)
         self._keys = keys
         self._port = 0
 

@@ -130,20 +130,25 @@ class Quorate(Servers):
         self.binaries = binaries
         self._modes = modes
         self.http = []
+        self.resp = []
         self.has_buffered = False
 
-    def start(self):
+    def _start_nodes(self, with_resp: bool = False) -> None:
         os.makedirs(self.folder, exist_ok=True)
-        self.endpoints, self.http, peers = addresses(3)
+        self.endpoints, self.http, peers, self.resp = addresses(4)
         for node in range(NODES):
             others = ",".join(peer for peer in peers if peer != peers[node])
             self._start([os.path.join(self.binaries, "kvd"), "--data-dir",
                          os.path.join(self.folder, f"kvd-{node + 1}"), "--listen",
                          self.endpoints[node], "--http", self.http[node], "--peer-listen", peers[node],
-                         "--join", others], f"kvd-{node + 1}", env={**SHARED_MACHINE, **os.environ})
+                         "--join", others, *(["--resp", self.resp[node]] if with_resp else [])],
+                        f"kvd-{node + 1}", env={**SHARED_MACHINE, **os.environ})
         self._wait(lambda: self._kvctl("init", endpoints=self.endpoints[:1]).returncode == 0,
                    "kvctl init")
         self._wait(self._all_ready, "three kvd ready")
+
+    def start(self):
+        self._start_nodes()
         # Some knobs are refused until all nodes have told their level.
         for name in ("quorate", "spread", *self._modes):
             self._wait(lambda: self._create(name).returncode == 0, f"kvctl keyspace create {name}")
@@ -211,6 +216,12 @@ class OneNode(Quorate):
     def create(self, name: str, *knobs: str) -> None:
         self._wait(lambda: self._kvctl("keyspace", "create", name, "--replicas", "1", *knobs).returncode == 0,
                    f"kvctl keyspace create {name}")
+
+    def metric(self, name: str) -> float:
+        """Returns the sum over its labels."""
+        direct = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+        with direct.open(f"http://{self.http[0]}/metrics", timeout=60) as answer:
+            return sum(float(line.split()[-1]) for line in answer if line.startswith(f"{name}{{".encode()))
 
     def bench(self, command: str, keyspace: str, *words: object) -> dict[str, float]:
         """Runs kvbench over a stream, with random values."""
@@ -288,7 +299,7 @@ def unpacked(folder: str, program: str, packages: Sequence[str], apt_options: Se
     return path
 
 
-def apt_options_for(release: str, folder: str) -> list[str] | None:
+def apt_options_for(release: str, folder: str, kinds: Sequence[str] = ("deb",)) -> list[str] | None:
     """Makes apt-get use another release of Debian, from the system's mirror, with its lists kept in `folder`. The
     system's own lists and packages stay as they are. None: the release cannot be had."""
     if shutil.which("apt-get") is None:
@@ -300,7 +311,8 @@ def apt_options_for(release: str, folder: str) -> list[str] | None:
     folder = os.path.abspath(folder)
     os.makedirs(os.path.join(folder, "lists", "partial"), exist_ok=True)
     with open(os.path.join(folder, "sources.list"), "w", encoding="utf-8") as sources:
-        sources.write(f"deb [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] {mirrors[0]} {release} main\n")
+        keyring = "/usr/share/keyrings/debian-archive-keyring.gpg"
+        sources.writelines(f"{kind} [signed-by={keyring}] {mirrors[0]} {release} main\n" for kind in kinds)
     options = [f"-oDir::Etc::SourceList={folder}/sources.list", "-oDir::Etc::SourceParts=-",
                f"-oDir::State::Lists={folder}/lists", f"-oDir::Cache={folder}"]
     updated = subprocess.run(["apt-get", "-q", *options, "update"], capture_output=True, check=False)

@@ -44,7 +44,8 @@ DEMANDED = """
     served_beside_dead_node served_beside_failed_store served_beside_cut_link request_ids_ahead
     command_alter command_switch command_repartition command_cancel command_drop command_undrop command_purge
     command_erase command_backup command_backup-all command_restore command_clone command_list command_sweep
-    payments_repeated
+    payments_repeated cache_evictions cache_waits
+    redis_scripts redis_aborted redis_tryagain redis_unknown
     minorities_lost majorities_lost advice_recover_all advice_recover_state advice_recover_partition
     advice_drain advice_purge
     """.split()
