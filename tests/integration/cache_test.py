@@ -74,7 +74,10 @@ class CacheTest(ClusterTest):
     def test_a_redis_cache_that_may_evict_nothing_refuses_only_new_data(self) -> None:
         client = self.start("redis", "--evict lru --routing redis --evict-only-ttl")
         wait_until(lambda: client.call("SETEX", "volatile", 3600, "1") == "OK", PATIENCE_S, "the keyspace is served")
-        replies = [client.call("SET", f"k{i}", VALUE * 10) for i in range(32)]
+        replies = [client.call("SET", f"k{i}", VALUE * 10) for i in range(27)]
+        # An eviction that ended only above 110 % would let one more write in.
+        wait_until(lambda: self.stats_within("redis", 2 * BUDGET)["evictions"] == 1, PATIENCE_S, "one key is evicted")
+        replies += [client.call("SET", f"k{i}", VALUE * 10) for i in range(27, 32)]
         self.assertEqual([each.code if isinstance(each, Error) else each for each in replies],
                          ["OK"] * 29 + ["OOM"] * 3)
         self.assertEqual(client.pipeline([("SET", "a", "1"), ("DBSIZE",), ("DEL", "k0")])[1:], [29, 1])
