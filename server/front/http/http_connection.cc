@@ -1,19 +1,14 @@
 #include "server/front/http/http_connection.h"
 
-#include <netinet/in.h>
-#include <netinet/tcp.h>
 #include <poll.h>
-#include <sys/socket.h>
-#include <unistd.h>
 
 #include <algorithm>
 #include <cerrno>
 #include <utility>
 
+#include "common/tls/tls_socket.h"
 #include "server/front/credentials.h"
 #include "server/front/http/http_head.h"
-#include "server/front/peer_name.h"
-#include "server/runtime/tls/node_tls.h"
 
 namespace quorate {
 namespace {
@@ -26,45 +21,13 @@ static_assert(kBufferBytes >= TlsSocket::kRecordBytesMax);
 
 HttpConnection::HttpConnection(int descriptor, const Clock* clock,
                                std::function<HttpTimeouts()> timeouts, HttpPort port)
-    : descriptor_(descriptor),
+    : socket_(descriptor, "http", port.option, port.tls),
       clock_(clock),
-      timeouts_(std::move(timeouts)),
-      peer_(PeerName("http", descriptor)),
-      port_(port),
-      knows_kind_(ModeOf(port.tls) == TlsMode::kOff) {
-  // The timeout inherited from the listener would drop a paused reader long before HttpTimeouts.
-  const int none = 0;
-  setsockopt(descriptor_, IPPROTO_TCP, TCP_USER_TIMEOUT, &none, sizeof(none));
-}
-
-HttpConnection::~HttpConnection() {
-  if (broken_) {  // or the kernel would keep the megabytes that the client did not take
-    const linger reset{.l_onoff = 1, .l_linger = 0};
-    setsockopt(descriptor_, SOL_SOCKET, SO_LINGER, &reset, sizeof(reset));
-  }
-  close(descriptor_);
-}
-
-ssize_t HttpConnection::ReceiveSome(char* into, size_t bytes_max) {
-  if (!knows_kind_) {
-    const Opening opening = OpeningOf(descriptor_);
-    if (opening == Opening::kNothingYet || opening == Opening::kEnded) {
-      errno = EAGAIN;
-      return opening == Opening::kEnded ? 0 : -1;
-    }
-    knows_kind_ = true;
-    port_.tls->Count(port_.option, opening);
-    if (opening == Opening::kTls) {
-      tls_ = std::make_unique<TlsSocket>(port_.tls->keys()->serving, descriptor_);
-    }
-  }
-  // What is dropped need not be deciphered.
-  return tls_ && sends_ ? tls_->Receive(into, bytes_max) : recv(descriptor_, into, bytes_max, 0);
-}
+      timeouts_(std::move(timeouts)) {}
 
 bool HttpConnection::Fill() {
   char buffer[kBufferBytes];
-  const ssize_t count = ReceiveSome(buffer, sizeof(buffer));
+  const ssize_t count = socket_.Receive(buffer, sizeof(buffer));
   if (count <= 0) {
     return count < 0 && (errno == EAGAIN || errno == EINTR);
   }
@@ -85,9 +48,9 @@ bool HttpConnection::FindHead() {
 }
 
 HttpConnection::Arrival HttpConnection::Receive() {
-  if (!sends_) {
+  if (socket_.sending_ended()) {
     received_.clear();
-    return !broken_ && Fill() ? Arrival::kNothingYet : Arrival::kEnd;
+    return !socket_.output_abandoned() && Fill() ? Arrival::kNothingYet : Arrival::kEnd;
   }
   if (FindHead()) {  // it came behind the last request
     return Arrival::kHead;
@@ -103,14 +66,6 @@ std::string HttpConnection::TakeHead() {
   behind_ = Duration::zero();
   taken_ = head_bytes_;
   return received_.substr(0, head_bytes_);
-}
-
-void HttpConnection::EndSending() {
-  sends_ = false;
-  if (tls_ && !broken_) {
-    tls_->SendCloseNotify();
-  }
-  shutdown(descriptor_, SHUT_WR);
 }
 
 size_t HttpConnection::Read(char* into, size_t bytes_max) {
@@ -136,23 +91,22 @@ bool HttpConnection::Write(std::string_view bytes) {
     return false;
   }
   unsent_ += bytes;
-  return !broken_;
+  return !socket_.output_abandoned();
 }
 
 bool HttpConnection::Flush() { return Send(std::exchange(unsent_, {})); }
 
 bool HttpConnection::Send(std::string_view bytes) {
-  while (!broken_ && !bytes.empty()) {
-    const ssize_t count =
-        tls_ ? tls_->Send(bytes) : send(descriptor_, bytes.data(), bytes.size(), MSG_NOSIGNAL);
+  while (!socket_.output_abandoned() && !bytes.empty()) {
+    const ssize_t count = socket_.Send(bytes);
     if (count >= 0) {
       bytes.remove_prefix(static_cast<size_t>(count));
       Credit(static_cast<size_t>(count));
-    } else {
-      broken_ = (errno != EAGAIN && errno != EINTR) || !Await(POLLOUT);
+    } else if ((errno != EAGAIN && errno != EINTR) || !Await(POLLOUT)) {
+      socket_.AbandonOutput();
     }
   }
-  return !broken_;
+  return !socket_.output_abandoned();
 }
 
 // Returns after one interval at the latest, ready or not: the kernel calls a connection writable
@@ -162,7 +116,7 @@ bool HttpConnection::Await(int16_t events) {
     return false;
   }
   const MonotonicTime begun = clock_->Now();
-  pollfd wait{.fd = descriptor_, .events = events, .revents = 0};
+  pollfd wait{.fd = descriptor(), .events = events, .revents = 0};
   poll(&wait, 1, static_cast<int>(kHttpPollInterval / std::chrono::milliseconds(1)));
   // Oversleeping is this machine's fault, and does not count against the client.
   behind_ += std::min<Duration>(clock_->Now() - begun, kHttpPollInterval);
@@ -177,14 +131,8 @@ void HttpConnection::Credit(size_t bytes) {
   }
 }
 
-bool HttpConnection::LacksTls() const {
-  return tls_ == nullptr && ModeOf(port_.tls) == TlsMode::kRequire;
-}
-
 std::shared_ptr<const internal::v1::Caller> HttpConnection::CallerWith(const HttpHead& head) const {
-  Credentials credentials{.address = peer_,
-                          .has_tls = tls_ != nullptr,
-                          .certificate_name = tls_ == nullptr ? "" : tls_->ClientName()};
+  Credentials credentials = socket_.credentials();
   if (const std::string* const header = head.Header("authorization")) {
     credentials.authorization = *header;
   }
@@ -192,7 +140,7 @@ std::shared_ptr<const internal::v1::Caller> HttpConnection::CallerWith(const Htt
 }
 
 bool HttpConnection::ClientIsGone() const {
-  pollfd look{.fd = descriptor_, .events = POLLRDHUP, .revents = 0};
+  pollfd look{.fd = descriptor(), .events = POLLRDHUP, .revents = 0};
   return poll(&look, 1, 0) > 0;
 }
 

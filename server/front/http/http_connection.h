@@ -1,8 +1,6 @@
 #ifndef SERVER_FRONT_HTTP_HTTP_CONNECTION_H_
 #define SERVER_FRONT_HTTP_HTTP_CONNECTION_H_
 
-#include <sys/types.h>
-
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
@@ -11,6 +9,7 @@
 #include <string>
 #include <string_view>
 
+#include "server/front/client_socket.h"
 #include "server/runtime/runtime.h"
 
 namespace internal::v1 {
@@ -19,8 +18,6 @@ class Caller;
 
 namespace quorate {
 
-class NodeTls;
-class TlsSocket;
 struct HttpHead;
 
 // How often a blocked thread checks whether it should keep waiting.
@@ -47,9 +44,6 @@ class HttpConnection {
   // `descriptor` must be non-blocking. `timeouts` is called repeatedly during a wait.
   HttpConnection(int descriptor, const Clock* clock, std::function<HttpTimeouts()> timeouts,
                  HttpPort port = {});
-  ~HttpConnection();
-  HttpConnection(const HttpConnection&) = delete;
-  HttpConnection& operator=(const HttpConnection&) = delete;
 
   // These are used between requests, and never block.
   enum class Arrival : uint8_t { kNothingYet, kHead, kEnd };
@@ -58,7 +52,7 @@ class HttpConnection {
   [[nodiscard]] std::string TakeHead();
   // Half-closes the connection, and discards input until the client closes. A full close would
   // reset a client that is still sending a body, and it would never see the error.
-  void EndSending();
+  void EndSending() { socket_.EndSending(); }
 
   // These block, during a request. They return 0 or false if the client is gone or too slow.
   [[nodiscard]] size_t Read(char* into, size_t bytes_max);
@@ -70,32 +64,25 @@ class HttpConnection {
 
   // Returns true if the client has closed at least its sending side.
   [[nodiscard]] bool ClientIsGone() const;
-  // Returns true if the connection is plaintext although the node requires TLS.
-  [[nodiscard]] bool LacksTls() const;
+  [[nodiscard]] bool LacksTls() const { return socket_.LacksTls(); }
   // Returns the caller of this request, never null.
   [[nodiscard]] std::shared_ptr<const internal::v1::Caller> CallerWith(const HttpHead& head) const;
   // Returns the time at which the head was complete.
   [[nodiscard]] MonotonicTime arrived() const { return arrived_; }
-  [[nodiscard]] const std::string& peer() const { return peer_; }
   [[nodiscard]] const Clock& clock() const { return *clock_; }
-  [[nodiscard]] int descriptor() const { return descriptor_; }
+  [[nodiscard]] int descriptor() const { return socket_.descriptor(); }
 
  private:
   // Returns false at the end of the input.
   bool Fill();
-  ssize_t ReceiveSome(char* into, size_t bytes_max);
   bool FindHead();
   bool Send(std::string_view bytes);
   bool Await(int16_t events);
   void Credit(size_t bytes);
 
-  const int descriptor_;
+  ClientSocket socket_;  // its output is abandoned once a write has failed
   const Clock* const clock_;
   const std::function<HttpTimeouts()> timeouts_;
-  const std::string peer_;
-  const HttpPort port_;
-  bool knows_kind_;                 // TLS or plaintext has been detected
-  std::unique_ptr<TlsSocket> tls_;  // null: plaintext
   std::string received_;
   size_t taken_ = 0;       // bytes of received_ that were consumed
   size_t searched_ = 0;    // bytes of received_ searched for the end of a head
@@ -103,8 +90,6 @@ class HttpConnection {
   std::string unsent_;
   MonotonicTime arrived_{};
   Duration behind_{};
-  bool sends_ = true;
-  bool broken_ = false;  // a write failed
 };
 
 }  // namespace quorate

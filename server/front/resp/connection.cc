@@ -6,12 +6,9 @@
 #include <sys/epoll.h>
 #include <sys/ioctl.h>
 #include <sys/socket.h>
-#include <unistd.h>
 
 #include <array>
 #include <cerrno>
-
-#include "server/front/peer_name.h"
 
 namespace quorate::resp {
 namespace {
@@ -29,26 +26,19 @@ bool MustWait() { return errno == EAGAIN || errno == EINTR; }
 }  // namespace
 
 Connection::Connection(const Context* context, uint64_t key, int descriptor)
-    : context_(context),
-      key_(key),
-      descriptor_(descriptor),
-      knows_kind_(ModeOf(context->tls) == TlsMode::kOff) {
+    : context_(context), key_(key), socket_(descriptor, "resp", "resp", context->tls) {
   const auto set = [descriptor](int level, int option, int value) {
     setsockopt(descriptor, level, option, &value, sizeof(value));
   };
-  // The listener's timeout would drop a client that is still writing a long pipeline.
-  set(IPPROTO_TCP, TCP_USER_TIMEOUT, 0);
   set(SOL_SOCKET, SO_KEEPALIVE, 1);
   set(IPPROTO_TCP, TCP_KEEPIDLE, kKeepAliveIdleSeconds);
   Update();
 }
 
 Connection::~Connection() {
-  if (unread_ > Duration::zero()) {  // or the kernel would keep what the client did not take
-    const linger reset{.l_onoff = 1, .l_linger = 0};
-    setsockopt(descriptor_, SOL_SOCKET, SO_LINGER, &reset, sizeof(reset));
+  if (unread_ > Duration::zero()) {
+    socket_.AbandonOutput();
   }
-  close(descriptor_);
 }
 
 void Connection::OnReady(uint32_t events) {
@@ -60,27 +50,10 @@ void Connection::OnReady(uint32_t events) {
   Update();
 }
 
-ssize_t Connection::ReceiveSome(char* into, size_t bytes_max) {
-  if (!knows_kind_) {
-    const Opening opening = OpeningOf(descriptor_);
-    if (opening == Opening::kNothingYet || opening == Opening::kEnded) {
-      errno = EAGAIN;
-      return opening == Opening::kEnded ? 0 : -1;
-    }
-    knows_kind_ = true;
-    context_->tls->Count("resp", opening);
-    if (opening == Opening::kTls) {
-      tls_ = std::make_unique<TlsSocket>(context_->tls->keys()->serving, descriptor_);
-    }
-  }
-  return tls_ && !output_ended_ ? tls_->Receive(into, bytes_max)
-                                : recv(descriptor_, into, bytes_max, 0);
-}
-
 void Connection::Read() {
   std::array<char, TlsSocket::kRecordBytesMax> buffer;
   for (int i = 0; i < kCallsPerTurn && (session_ == nullptr || session_->wants_input()); ++i) {
-    const ssize_t count = ReceiveSome(buffer.data(), buffer.size());
+    const ssize_t count = socket_.Receive(buffer.data(), buffer.size());
     if (count == 0 && session_ != nullptr) {
       input_ended_ = true;
       session_->EndInput();
@@ -98,13 +71,9 @@ void Connection::Read() {
 }
 
 Session& Connection::BeginSession() {
-  session_ = std::make_unique<Session>(
-      context_->port, context_->loop,
-      Credentials{.address = PeerName("resp", descriptor_),
-                  .has_tls = tls_ != nullptr,
-                  .certificate_name = tls_ == nullptr ? "" : tls_->ClientName()},
-      [this] { Update(); });
-  if (tls_ == nullptr && ModeOf(context_->tls) == TlsMode::kRequire) {
+  session_ = std::make_unique<Session>(context_->port, context_->loop, socket_.credentials(),
+                                       [this] { Update(); });
+  if (socket_.LacksTls()) {
     session_->Abort("ERR this node requires TLS: use rediss:// or `redis-cli --tls`");
   }
   return *session_;
@@ -117,17 +86,16 @@ void Connection::Update() {
     events = (session_->wants_input() && !input_ended_ ? uint32_t{EPOLLIN} : 0) |
              (session_->output().empty() ? 0 : uint32_t{EPOLLOUT});
   }
-  if ((input_ended_ && output_ended_) || (std::exchange(events_, events) != events &&
-                                          !context_->loop->Watch(descriptor_, key_, events))) {
+  if ((input_ended_ && socket_.sending_ended()) ||
+      (std::exchange(events_, events) != events &&
+       !context_->loop->Watch(socket_.descriptor(), key_, events))) {
     Close();
   }
 }
 
 void Connection::Write() {
   for (int i = 0; i < kCallsPerTurn && !session_->output().empty(); ++i) {
-    const std::string_view bytes = session_->output();
-    const ssize_t count =
-        tls_ ? tls_->Send(bytes) : send(descriptor_, bytes.data(), bytes.size(), MSG_NOSIGNAL);
+    const ssize_t count = socket_.Send(session_->output());
     if (count < 0) {
       if (!MustWait()) {
         Close();
@@ -137,11 +105,8 @@ void Connection::Write() {
     unread_ = stalled_ = {};
     session_->Sent(static_cast<size_t>(count));
   }
-  if (session_->finished() && session_->output().empty() && !std::exchange(output_ended_, true)) {
-    if (tls_) {
-      tls_->SendCloseNotify();
-    }
-    shutdown(descriptor_, SHUT_WR);
+  if (session_->finished() && session_->output().empty() && !socket_.sending_ended()) {
+    socket_.EndSending();
   }
 }
 
@@ -164,7 +129,7 @@ void Connection::Tick() {
   count(&stalled_, !session_->wants_input() && !session_->in_flight());
   const Port& port = *context_->port;
   const bool is_in_the_way = port.IsOutputHalfFull() || (session_->closing() && port.IsInputFull());
-  if (output_ended_) {
+  if (socket_.sending_ended()) {
     Linger();
   } else if (unread_ > kStallMax && is_in_the_way && !session_->in_flight()) {
     port.metrics().dropped.Add();
@@ -184,7 +149,7 @@ void Connection::Tick() {
 void Connection::Linger() {
   lingered_ += kTickInterval;
   int unacknowledged = 0;
-  ioctl(descriptor_, SIOCOUTQ, &unacknowledged);
+  ioctl(socket_.descriptor(), SIOCOUTQ, &unacknowledged);
   if (unacknowledged == 0 ? silent_ > kTickInterval || lingered_ > kLingerMax
                           : lingered_ > context_->client_timeout) {
     Close();

@@ -6,6 +6,7 @@
 #include <memory>
 #include <optional>
 
+#include "server/front/client_socket.h"
 #include "server/front/resp/session.h"
 #include "server/runtime/socket_loop.h"
 #include "server/runtime/tls/node_tls.h"
@@ -45,7 +46,6 @@ class Connection {
 
  private:
   void Read();
-  [[nodiscard]] ssize_t ReceiveSome(char* into, size_t bytes_max);
   Session& BeginSession();
   // Sends what it can, and chooses the events to wait for.
   void Update();
@@ -55,13 +55,10 @@ class Connection {
 
   const Context* const context_;
   const uint64_t key_;
-  const int descriptor_;
-  bool knows_kind_;                   // TLS or plaintext has been detected
-  std::unique_ptr<TlsSocket> tls_;    // null: plaintext
+  ClientSocket socket_;
   std::unique_ptr<Session> session_;  // null until the first data, which follows the handshake
   std::optional<uint32_t> events_;
   bool input_ended_ = false;
-  bool output_ended_ = false;
   bool closed_ = false;
   // These count ticks, so that a pause of the node is not held against the client.
   Duration silent_{};   // since the last input
