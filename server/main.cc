@@ -133,11 +133,19 @@ void LimitClientPort(const KvdOptions& options, const ConnectionLimits& connecti
                          {"network_bytes_max", port->network_bytes_max},
                          {"connections_max", port->connections_max},
                          {"peer_connections_max", connections.peers}});
-  if (memory != 0 && memory < (size_t{256} << 20)) {
+}
+
+void WarnOfTightMemory(const KvdOptions& options, const NodeSize& size) {
+  if (size.memory_limit_bytes != 0 && size.memory_limit_bytes < (size_t{128} << 20)) {
     LogWarning("kvd/memory_limit_too_low",
                {{"what",
-                 "below 256 MiB the node's own buffers can reach the limit, and it then refuses "
-                 "all writes: raise --memory-limit-bytes"}});
+                 "below 128 MiB the program alone can reach the limit, and it then refuses all "
+                 "writes: raise --memory-limit-bytes"}});
+  }
+  if (const size_t wanted = options.cache_bytes.value_or(0); size.cache_bytes < wanted) {
+    LogWarning("kvd/cache_limited", {{"cache_bytes", size.cache_bytes},
+                                     {"wanted", wanted},
+                                     {"memory_limit_bytes", size.memory_limit_bytes}});
   }
 }
 
@@ -167,6 +175,7 @@ NodeOptions ToNodeOptions(const KvdOptions& options, const NodeSize& size, Reque
   node.first_settings.set_replace_after_ms(kFirstReplaceAfterMs);
   node.first_settings.set_keep_dropped_ms(kFirstKeepDroppedMs);
   node.cache_bytes = size.cache_bytes;
+  node.log_cache_bytes = size.log_cache_bytes;
   node.write_buffer_bytes = size.write_buffer_bytes;
   node.compaction_jobs = size.compaction_jobs;
   node.ballast_bytes_max = options.ballast_bytes_max;
@@ -357,6 +366,7 @@ GrpcServerOptions Process::ClientPortOptions() {
 }
 
 RequestEntryOptions Process::EntryOptions() {
+  WarnOfTightMemory(options_, size_);
   RequestEntryOptions options{.limits = AdmissionLimits::For(size_.memory_limit_bytes),
                               .memory_bytes = ResidentBytes};
   options.observe.registry = runtime_.runtime().metrics;

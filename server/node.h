@@ -58,6 +58,8 @@ struct NodeOptions {
   uint32_t weight = 1;
   // RocksDB's block cache for data.
   size_t cache_bytes = size_t{256} << 20;
+  // The recent log entries that stay in memory.
+  size_t log_cache_bytes = size_t{32} << 20;
   // The memtable size of each of the two RocksDB instances.
   size_t write_buffer_bytes = size_t{64} << 20;
   // How many compactions each of them may run at once.

@@ -11,11 +11,6 @@
 #include "server/node_parts.h"
 
 namespace quorate {
-namespace {
-
-constexpr size_t kLogCacheBytes = size_t{32} << 20;
-
-}  // namespace
 
 kv::v1::Node AnnouncedBy(const NodeOptions& options) {
   kv::v1::Node node;
@@ -33,8 +28,8 @@ absl::Status Node::OpenStores() {
   rocksdb::Env* env = runtime_.env != nullptr ? runtime_.env : rocksdb::Env::Default();
   if (const rocksdb::Status made = env->CreateDirIfMissing(options_.data_dir); !made.ok()) {
     return absl::UnavailableError(
-        fmt::format("the data directory {} cannot be made: {}; check --data-dir "
-                    "and its parent's permissions",
+        fmt::format("the data directory {} cannot be made: {}; check --data-dir, "
+                    "whose parent must exist and be writable",
                     options_.data_dir, made.ToString()));
   }
   parts_->space = std::make_unique<DiskSpace>(
@@ -42,7 +37,7 @@ absl::Status Node::OpenStores() {
                                    .ballast_bytes_max = options_.ballast_bytes_max});
   StoreOptions store{.path = options_.data_dir + "/log",
                      .env = runtime_.env,
-                     .cache_bytes = kLogCacheBytes,
+                     .cache_bytes = options_.log_cache_bytes,
                      .write_buffer_bytes = options_.write_buffer_bytes,
                      .compaction_jobs = options_.compaction_jobs,
                      .adjust = options_.adjust_storage,

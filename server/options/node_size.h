@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <cstdint>
 
 #include "server/options/option_table.h"
 
@@ -23,28 +24,40 @@ struct NodeSize {
   size_t grpc_threads = 0;
   size_t compaction_jobs = 0;
   size_t cache_bytes = 0;
+  size_t log_cache_bytes = 0;
   size_t write_buffer_bytes = 0;
 };
 
 // The threads are in proportion to their shares of a write's processor time. The cache and the
 // seven write buffers of the two stores take at most about half of the memory limit.
+//
+// An idle node with full caches must stay below 75 % of the limit, or it refuses writes for good.
+// So a small limit shrinks all buffers, and a --cache-bytes that does not fit is lowered.
 [[nodiscard]] inline NodeSize SizeNode(const KvdOptions& options, const MachineSize& machine) {
   constexpr size_t kMiB = size_t{1} << 20;
   constexpr size_t kCacheStep = 32 * kMiB;
+  constexpr size_t kProgramBytes = 80 * kMiB;
   const size_t cores = options.cores.value_or(machine.cores);
   const size_t limit_by_default = machine.memory_bytes / 100 * 70;
   const size_t limit = options.memory_limit_bytes.value_or(limit_by_default);
   const size_t memory = limit != 0 ? limit : limit_by_default;
   const size_t workers = options.workers.value_or(std::clamp<size_t>(cores / 3, 1, 16));
+  const size_t divisor = memory >= 256 * kMiB ? 1 : memory >= 192 * kMiB ? 2 : 4;
+  const size_t log_cache = kCacheStep / divisor;
+  const size_t write_buffer =
+      std::clamp(memory / 22 / kMiB, size_t{8}, 64 * std::min<size_t>(workers, 4)) * kMiB / divisor;
+  const size_t usual_cache = std::max(memory / 5 / kCacheStep * kCacheStep, kCacheStep) / divisor;
+  const size_t beside_cache = kProgramBytes + log_cache + (2 * write_buffer);
+  const size_t cache_max =
+      limit == 0 ? SIZE_MAX : std::max(limit / 4 * 3, beside_cache + usual_cache) - beside_cache;
   return {.cores = cores,
           .memory_limit_bytes = limit,
           .workers = workers,
           .grpc_threads = options.grpc_threads.value_or(std::clamp<size_t>(cores / 4, 1, 16)),
           .compaction_jobs = std::clamp<size_t>(cores / 4, 1, 8),
-          .cache_bytes = options.cache_bytes.value_or(
-              std::max(memory / 5 / kCacheStep * kCacheStep, kCacheStep)),
-          .write_buffer_bytes =
-              std::clamp(memory / 22 / kMiB, size_t{8}, 64 * std::min<size_t>(workers, 4)) * kMiB};
+          .cache_bytes = std::min(options.cache_bytes.value_or(usual_cache), cache_max),
+          .log_cache_bytes = log_cache,
+          .write_buffer_bytes = write_buffer};
 }
 
 }  // namespace quorate

@@ -22,7 +22,7 @@ std::array<size_t, 5> SizeWith(std::vector<std::string> flags, const MachineSize
 TEST(NodeSizeTest, FollowsTheMachineUnlessOptionsAreGiven) {
   using Size = std::array<size_t, 5>;
   const MachineSize large{32, 128 * kGibibyte};
-  EXPECT_EQ(SizeWith({}, {1, kGibibyte / 8}), (Size{1, 1, 1, 32, 8}));
+  EXPECT_EQ(SizeWith({}, {1, kGibibyte / 8}), (Size{1, 1, 1, 8, 2}));
   EXPECT_EQ(SizeWith({}, {2, 2 * kGibibyte}), (Size{1, 1, 1, 256, 64}));
   EXPECT_EQ(SizeWith({}, large), (Size{10, 8, 8, 18336, 256}));
   EXPECT_EQ(SizeWith({}, {256, 2 * kGibibyte}), (Size{16, 16, 8, 256, 65}));
@@ -31,6 +31,16 @@ TEST(NodeSizeTest, FollowsTheMachineUnlessOptionsAreGiven) {
             (Size{1, 1, 1, 192, 46}));
   EXPECT_EQ(SizeWith({"--workers", "2", "--grpc-threads", "3", "--cache-bytes", "0"}, large),
             (Size{2, 3, 8, 0, 128}));
+}
+
+TEST(NodeSizeTest, CacheThatWouldStopAllWritesIsLowered) {
+  const auto cache_within = [](const char* limit) {
+    return SizeWith({"--cache-bytes", "1GiB", "--memory-limit-bytes", limit}, {2, kGibibyte})[3];
+  };
+  EXPECT_EQ(cache_within("0"), 1024);
+  EXPECT_EQ(cache_within("2GiB"), 1024);
+  EXPECT_EQ(cache_within("1GiB"), 564);
+  EXPECT_EQ(cache_within("128MiB"), 8);
 }
 
 TEST(NodeSizeTest, CacheAndWriteBuffersLeaveRoomBelowTheLimit) {
