@@ -111,8 +111,9 @@ std::optional<NodeReadiness::Cause> Readiness::LostContact() const {
     }
     const bool has_leaders = 2 * leaderless <= sound;
     // A node without replicas would otherwise stay ready while all that it forwards times out.
-    is_only_unheard_ = has_leaders && view != nullptr && parts_.routes != nullptr &&
-                       parts_.routes->IsUnheard(view->self());
+    is_only_unheard_ =
+        has_leaders && view != nullptr && parts_.routes != nullptr &&
+        (parts_.routes->IsUnheard(view->self()) || (sound == 0 && parts_.routes->IsIsolated()));
     if (has_leaders && !is_only_unheard_) {
       leaderless_since_.reset();
     } else if (!leaderless_since_) {

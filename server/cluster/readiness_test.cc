@@ -86,6 +86,12 @@ TEST_F(ReadinessTest, NodeThatNoPeerHearsHasLostContact) {
   EXPECT_TRUE(while_peer_hears({}).ready()) << "older versions name nobody";
   EXPECT_THAT(while_peer_hears({NodeId(3)}).Reason(), HasSubstr("no other node hears"));
   EXPECT_TRUE(while_peer_hears({NodeId(1), NodeId(3)}).ready());
+  host_.figures.replicas.clear();
+  for (int i = 0; i < 15; ++i) {
+    (void)readiness.Get();
+    clock_.RunFor(seconds(1));
+  }
+  EXPECT_FALSE(readiness.Get().ready()) << "it hears nobody, and no replica would tell";
 }
 
 TEST_F(ReadinessTest, LosesContactWhenMostLeadersAreUnknownForLong) {

@@ -124,6 +124,14 @@ bool PeerRoutes::IsUnheard(NodeId self) const {
   return is_missed;
 }
 
+bool PeerRoutes::IsIsolated() const {
+  const MonotonicTime now = clock_->Now();
+  const MutexLock lock(&mutex_);
+  return !peers_.empty() && std::ranges::none_of(peers_, [&](const auto& each) {
+    return IsRecent(each.second.reported, now);
+  });
+}
+
 size_t PeerRoutes::PaddingFor(NodeId self, NodeId peer) const {
   constexpr size_t kEthernetMtuBytes = 1500;
   constexpr uint64_t kEthernetEveryRounds = 8;

@@ -43,6 +43,8 @@ class PeerRoutes {
   [[nodiscard]] size_t PaddingFor(NodeId self, NodeId peer) const;
   // Returns whether the peers hear each other but not this node, as after its disk was rolled back.
   [[nodiscard]] bool IsUnheard(NodeId self) const;
+  // Returns whether this node has heard peers, and all of them have fallen silent.
+  [[nodiscard]] bool IsIsolated() const;
 
  private:
   struct Peer {
