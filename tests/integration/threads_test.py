@@ -1,20 +1,40 @@
-"""A cluster with much going on at the same time: writers, readers, scans, a watch, scrapes,
-keyspaces that come and go, a node that stops and returns. All processes must end as told, by
+"""A cluster with much going on at the same time: writers, readers, scans, a watch, scrapes, a Redis
+cache, keyspaces that come and go, a node that stops and returns. All processes must end as told, by
 themselves and with exit code 0.
 
 What it is for is the thread sanitizer: a race ends the process that ran it, and the report is in
 its log."""
 
+import concurrent.futures
 import os
 import subprocess
+import threading
 import time
 import unittest.mock
 
 import cluster
 from cluster import DONE, ClusterTest
+from resp_client import Client
 
 LOAD_S = 8
 CLIENTS = 8
+
+
+def use_redis_cache(port: int, done: threading.Event) -> int:
+    """Returns how many scripts ran. It connects again after each restart."""
+    ran = 0
+    while not done.wait(0.05):
+        try:
+            with Client(port) as client:
+                for _ in range(5):
+                    ran += client.pipeline([
+                        *[("SET", f"{port}.{ran}.{i}", bytes(4000), "PX", 500 << i) for i in range(8)],
+                        ("WATCH", "n"), ("MULTI",), ("INCR", "n"), ("EXEC",), ("SCAN", 0), ("GET", "n"),
+                        ("CLIENT", "LIST"), ("EVAL", "redis.call('INCR', 'n') return 1", 0)])[-1] == 1
+                client.send("INCR", "n")  # it leaves before the reply
+        except ConnectionError:
+            pass
+    return ran
 
 
 class ThreadsTest(ClusterTest):
@@ -28,8 +48,13 @@ class ThreadsTest(ClusterTest):
 
     def much_at_once(self):
         nodes = self.new_cluster()
+        nodes.enable_resp()
         nodes.start_and_init()
         nodes.create_keyspace("t")
+        nodes.create_keyspace("redis", "--routing", "redis", "--scripts", "on", "--evict", "lru", "--budget", "64KiB")
+        pool, done = self.enterContext(concurrent.futures.ThreadPoolExecutor()), threading.Event()
+        self.addCleanup(done.set)
+        scripts = [pool.submit(use_redis_cache, node.resp_port, done) for node in nodes.nodes]
         watch, events = self.watch(nodes)
         load = subprocess.Popen(
             nodes.kvctl_command("load", "t", "--seconds", str(LOAD_S), "--clients", str(CLIENTS)),
@@ -48,6 +73,8 @@ class ThreadsTest(ClusterTest):
             code, seconds = node.stop()
             print(f"{node.name} ended after {seconds:.2f} s")
             self.assertEqual(code, 0)
+        done.set()
+        self.assertGreater(sum(each.result() for each in scripts), 0)
 
     def watch(self, nodes):
         """(process, where it writes); it is still open when the nodes stop."""
