@@ -82,12 +82,15 @@ absl::Status MakeError(kv::v1::Reason reason, kv::v1::Outcome outcome, const std
   return MakeError(detail, message);
 }
 
+absl::Status WithOutcome(absl::Status error, kv::v1::Outcome outcome) {
+  kv::v1::ErrorDetail detail = DetailOf(error).value_or(kv::v1::ErrorDetail());
+  detail.set_outcome(outcome);
+  Attach(detail, &error);
+  return error;
+}
+
 absl::Status NeverSent(const std::string& message) {
-  kv::v1::ErrorDetail detail;
-  detail.set_outcome(kv::v1::OUTCOME_NOT_DONE);
-  absl::Status status(absl::StatusCode::kUnavailable, message);
-  Attach(detail, &status);
-  return status;
+  return WithOutcome(absl::UnavailableError(message), kv::v1::OUTCOME_NOT_DONE);
 }
 
 bool IsNeverSent(const absl::Status& status) {

@@ -18,6 +18,8 @@ namespace quorate {
                                      const std::string& message);
 // The same from a filled detail (leader hint, retry delay, placement…).
 [[nodiscard]] absl::Status MakeError(const kv::v1::ErrorDetail& detail, const std::string& message);
+// Returns the error with the same code, message and detail, but for its outcome.
+[[nodiscard]] absl::Status WithOutcome(absl::Status error, kv::v1::Outcome outcome);
 // Returns UNAVAILABLE, not done, without a reason: the request certainly never left this process.
 [[nodiscard]] absl::Status NeverSent(const std::string& message);
 [[nodiscard]] bool IsNeverSent(const absl::Status& status);

@@ -38,12 +38,6 @@ bool IsForLackOfSpace(const absl::Status& error) {
   return !error.ok() && DetailOf(error).value_or(kv::v1::ErrorDetail()).field() == kDiskQuota;
 }
 
-absl::Status NotDoneBecause(const absl::Status& cause) {
-  kv::v1::ErrorDetail detail = DetailOf(cause).value_or(kv::v1::ErrorDetail());
-  detail.set_outcome(kv::v1::OUTCOME_NOT_DONE);
-  return MakeError(detail, std::string(cause.message()));
-}
-
 void EffectsChain::Begin(uint64_t first_id) {
   first_id_ = applied_id_ = newest_id_ = first_id;
   expired_through_us_ = 0;
@@ -102,7 +96,8 @@ void EffectsChain::Answer(Batch batch) {
     if (has_succeeded) {
       held.done(std::move(held.response));
     } else if (shares_error) {
-      held.done(held.is_logged ? result.status() : NotDoneBecause(result.status()));
+      held.done(held.is_logged ? result.status()
+                               : WithOutcome(result.status(), kv::v1::OUTCOME_NOT_DONE));
     } else if (result.ok() && held.is_logged) {
       held.done(AnswerOfRefused(result->result.steps(step), held.is_retry));
     } else {

@@ -80,8 +80,6 @@ class EffectsChain {
 
 // Returns whether the error says that a disk has no room.
 [[nodiscard]] bool IsForLackOfSpace(const absl::Status& error);
-// Returns the error of a request that was not done because of `cause`.
-[[nodiscard]] absl::Status NotDoneBecause(const absl::Status& cause);
 
 }  // namespace quorate::redis
 

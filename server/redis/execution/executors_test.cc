@@ -36,7 +36,7 @@ internal::v1::RedisCommand CommandOf(const std::string& line) {
   return command;
 }
 
-// Each script increments the key "ran", and then takes 300 ms.
+// Each script increments the key "ran", and then takes as many milliseconds as its text says.
 class SlowScripts final : public ScriptRunner {
  public:
   explicit SlowScripts(testing::NodeClock* clock) : clock_(clock) {}
@@ -44,7 +44,8 @@ class SlowScripts final : public ScriptRunner {
   void Run(const Call& call) override {
     Records& records = *call.environment.records;
     RunCommand(call.environment, CommandOf("INCR ran"), call.reply, nullptr);
-    for (int i = 0; i < 30'000 && records.status().ok(); ++i) {
+    const int steps = 100 * std::stoi(std::string(call.arguments[1]));
+    for (int i = 0; i < steps && records.status().ok(); ++i) {
       clock_->JumpAfterNextLook(std::chrono::microseconds(10));
       records.CheckCaller();
     }
@@ -335,13 +336,23 @@ TEST_F(ExecutorsTest, RequestThatWaitsForTheDiskHoldsUpNoOther) {
 TEST_F(ExecutorsTest, QuickRequestsPassSlowScripts) {
   std::vector<Sent> slow(4);
   for (Sent& each : slow) {
-    each = Send(1, Writes({"EVAL script 0"}));
+    each = Send(1, Writes({"EVAL 300 0"}));
   }
   for (int i = 1; i <= 10; ++i) {
     EXPECT_EQ(Run(1, "INCR n"), ":" + std::to_string(i) + "\r\n");
   }
+  EXPECT_EQ(Run(1, "EVAL 5 0"), ":2\r\n");
   EXPECT_FALSE(slow[1]->answer);
-  EXPECT_EQ(TextOf(slow[3]), ":4\r\n");
+  EXPECT_EQ(TextOf(slow[3]), ":5\r\n");
+}
+
+TEST_F(ExecutorsTest, ASlowScriptRunsAsSoonAsItsTurnComes) {
+  const MonotonicTime begun = cluster_.scheduler.Now();
+  for (int i = 1; i <= 2; ++i) {
+    const std::string runs = Run(1, "EVAL 40 0");
+    EXPECT_EQ(Run(1, "INCR n"), runs);
+  }
+  EXPECT_LT(cluster_.scheduler.Now() - begun, milliseconds(150)) << "it waited for a sweep";
 }
 
 TEST_F(ExecutorsTest, RequestsEndAtTheirDeadlinesAndAtAStop) {

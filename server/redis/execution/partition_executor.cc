@@ -20,10 +20,11 @@ namespace {
 constexpr size_t kOpenBatchesMax = 8;
 constexpr size_t kOpenBytesMax = size_t{8} << 20;
 constexpr Duration kBatchTimeMax = std::chrono::milliseconds(5);
-// A request that takes longer is slow. Beside very slow ones, each try must cost less.
+// A request that takes longer is slow. Beside many very slow ones, each try must cost less.
 constexpr Duration kQuickTimeMax = std::chrono::milliseconds(20);
 constexpr Duration kSlowTimeLeftMin = std::chrono::milliseconds(1500);
 constexpr Duration kVerySlowTime = std::chrono::milliseconds(200);
+constexpr int kFullTriesBesideVerySlow = 4;
 constexpr Duration kQuickTimeBesideVerySlow = std::chrono::milliseconds(1);
 constexpr size_t kStoredResponseBytesMax = size_t{1} << 20;
 constexpr int kMissesBeforeBlocking = 2;
@@ -156,12 +157,27 @@ void PartitionExecutor::Advance() {
   }
   if (!queue_.empty()) {
     chain_.needs_begin() ? BeginChain() : Confirm();
+  } else if (!slow_.empty()) {
+    slow_turn_.StartAt(loop_, slow_ended_ + slow_took_, [this] {
+      Post([] {});
+      return std::nullopt;
+    });
   }
 }
 
 bool PartitionExecutor::IsTurnOfSlow() const {
   return !slow_.empty() && ((queue_.empty() && !has_quick_clients_) ||
                             parts_.clock->Now() >= slow_ended_ + slow_took_);
+}
+
+MonotonicTime PartitionExecutor::QuickUntil(const Queued& queued, MonotonicTime now) const {
+  // An eviction is bounded, and a full cache's writes wait for it.
+  if (queued.is_slow || queued.execution.evicts) {
+    return MonotonicTime::max();
+  }
+  const bool is_crowded =
+      !slow_.empty() && slow_took_ >= kVerySlowTime && undone_ >= kFullTriesBesideVerySlow;
+  return now + (is_crowded ? kQuickTimeBesideVerySlow : kQuickTimeMax);
 }
 
 void PartitionExecutor::BeginChain() {
@@ -182,7 +198,7 @@ void PartitionExecutor::BeginChain() {
                        Post([this, id, answer = std::move(answer)] {
                          awaits_host_ = false;
                          if (!answer.ok()) {
-                           FailQueued(NotDoneBecause(answer.status()));
+                           FailQueued(WithOutcome(answer.status(), kv::v1::OUTCOME_NOT_DONE));
                            return;
                          }
                          chain_.Begin(id);
@@ -264,16 +280,14 @@ void PartitionExecutor::RunOne(Queued queued, Draft* draft) {
   }
   const size_t written_before = overlay_.next.bytes;
   const MonotonicTime begun = parts_.clock->Now();
-  const Duration quick_time =
-      !slow_.empty() && slow_took_ >= kVerySlowTime ? kQuickTimeBesideVerySlow : kQuickTimeMax;
-  OverlayRecords records(
-      parts_, draft->view, execution,
-      {.may_block = queued.is_slow || queued.misses >= kMissesBeforeBlocking,
-       .quick_until = queued.is_slow ? MonotonicTime::max() : begun + quick_time},
-      &overlay_);
+  OverlayRecords records(parts_, draft->view, execution,
+                         {.may_block = queued.is_slow || queued.misses >= kMissesBeforeBlocking,
+                          .quick_until = QuickUntil(queued, begun)},
+                         &overlay_);
   auto response = records.Run(&random_, execution.allows_scripts ? scripts_.get() : nullptr);
   if (records.obstacle() == OverlayRecords::Obstacle::kSlowRun) {
     queued.is_slow = true;
+    ++undone_;
     slow_.push_back(std::move(queued));
     return;
   }
@@ -281,6 +295,7 @@ void PartitionExecutor::RunOne(Queued queued, Draft* draft) {
   if (queued.is_slow) {
     slow_ended_ = parts_.clock->Now();
     slow_took_ = slow_ended_ - begun;
+    undone_ = 0;
   }
   if (records.obstacle() == OverlayRecords::Obstacle::kSlowRead) {
     Prefetch(std::move(queued), draft->view.replica, records.missed_key());

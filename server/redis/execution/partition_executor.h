@@ -48,6 +48,8 @@ class PartitionExecutor {
   void Drain();
   void Advance();
   [[nodiscard]] bool IsTurnOfSlow() const;
+  // Returns when a request that begins `now` is undone as slow.
+  [[nodiscard]] MonotonicTime QuickUntil(const Queued& queued, MonotonicTime now) const;
   void BeginChain();
   // Obtains a linearizable view, and runs the requests that arrived before it was asked for.
   void Confirm();
@@ -87,7 +89,9 @@ class PartitionExecutor {
   std::deque<Queued> slow_;
   MonotonicTime slow_ended_;
   Duration slow_took_{0};
-  bool has_quick_clients_ = false;         // a quick request has run since `slow_ended_`
+  bool has_quick_clients_ = false;  // a quick request has run since `slow_ended_`
+  int undone_ = 0;                  // requests that turned out slow since then
+  PeriodicTask slow_turn_;
   std::unique_ptr<ScriptRunner> scripts_;  // null until it is needed
   PeriodicTask sweeps_;
 };

@@ -119,9 +119,8 @@ class RedisRetries::Call : public std::enable_shared_from_this<Call> {
 
   // Rule 8: that the last attempt was not done says nothing of the earlier ones.
   void Fail(const absl::Status& error) {
-    kv::v1::ErrorDetail detail = DetailOf(error).value_or(kv::v1::ErrorDetail());
-    detail.set_outcome(request().retry() ? kv::v1::OUTCOME_UNKNOWN : kv::v1::OUTCOME_NOT_DONE);
-    reply_(MakeError(detail, std::string(error.message())));
+    const bool maybe_done = request().retry();
+    reply_(WithOutcome(error, maybe_done ? kv::v1::OUTCOME_UNKNOWN : kv::v1::OUTCOME_NOT_DONE));
   }
 
   RedisRetries* const owner_;
