@@ -306,7 +306,7 @@ void AdmissionWindow::NextGeneration() {
     for (const std::shared_ptr<Account>& account : each.second) {
       if (account != nullptr) {
         account->inflight -= std::exchange(account->by_generation[generation % kGenerationsMax], 0);
-        const bool floods = account->kind == Kind::kSmall &&
+        const bool floods = (account->kind == Kind::kSmall || account->kind == Kind::kPipeline) &&
                             account->refused_lately > 2 * account->admitted_lately &&
                             account->refused_lately > kFloodRefusedBytesMin;
         account->flood_generations =

@@ -10,7 +10,7 @@ quorate_without_assertions(quorate_service)
 quorate_library(quorate_known_fields SOURCES known_fields.cc DEPENDS quorate_errors fmt::fmt)
 
 quorate_test(service_test ONE_THREAD
-  SOURCES batch_plan_test.cc batch_test.cc key_value_service_test.cc
+  SOURCES admitted_service_test.cc batch_plan_test.cc batch_test.cc key_value_service_test.cc
           load_tracker_test.cc quorum_batch_test.cc read_ahead_test.cc request_policy_test.cc routing_test.cc
           scan_token_test.cc validate_test.cc known_fields_test.cc
   DEPENDS quorate_service quorate_storage quorate_runtime_testing)

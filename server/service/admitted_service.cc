@@ -6,6 +6,7 @@
 #include "common/routing_key.h"
 #include "proto/condition.h"
 #include "server/entry/admission.h"
+#include "server/entry/redis_pipeline.h"
 #include "server/service/key_operation.h"
 #include "server/service/validate.h"
 
@@ -38,6 +39,9 @@ AdmissionWindow::Request DescribeWork(const CallContext& call, const Request& re
     work.cost += kOperationCost * static_cast<size_t>(request.operations_size());
   } else if constexpr (requires { request.commands(); }) {
     work.cost += kCommandCost * static_cast<size_t>(request.commands_size());
+    if (IsDeepPipeline(request)) {
+      work.kind = AdmissionWindow::Kind::kPipeline;
+    }
   } else if constexpr (OperationAmong<Request, kv::v1::TouchRequest, kv::v1::DeleteRequest>) {
     // Locks are renewed and released like this.
     if (IsConditionSet(request.condition())) {

@@ -8,6 +8,7 @@
 
 #include "common/status_macros.h"
 #include "internal/v1/caller.pb.h"
+#include "proto/keyspace_settings.h"
 #include "server/cluster/state/keyspace_policy.h"
 #include "server/front/credentials.h"
 #include "server/front/resp/native_command.h"
@@ -116,8 +117,7 @@ absl::Status Hello(const SessionCall& call) {
 
 absl::Status Select(const SessionCall& call) {
   ASSIGN_OR_RETURN(const uint32_t database, redis::ParseDatabase(call.arguments[1]));
-  if (database != 0 && call.keyspace.has_policy() &&
-      call.keyspace.policy().routing() != kv::v1::ROUTING_REDIS) {
+  if (database != 0 && call.keyspace.has_policy() && !IsRedis(call.keyspace.policy())) {
     return NeedsRedisKeyspace("SELECT");
   }
   call.client.database = database;

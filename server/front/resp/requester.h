@@ -4,12 +4,15 @@
 #include <atomic>
 #include <functional>
 #include <memory>
+#include <string>
+#include <string_view>
 #include <type_traits>
 #include <utility>
 #include <vector>
 
 #include "common/mutex.h"
 #include "server/entry/incoming_request.h"
+#include "server/entry/redis_pipeline.h"
 #include "server/front/resp/port.h"
 
 namespace quorate::resp {
@@ -44,6 +47,7 @@ class Requester {
   [[nodiscard]] bool MayRetry(const absl::Status& error) const;
   void RetryLater(const absl::Status& error, Task retry);
   void StopRetrying() { stopped_ = true; }
+  [[nodiscard]] bool stopped() const { return stopped_; }
 
   // Returns a function with which any thread can post `task`, even once the requester is gone.
   [[nodiscard]] std::function<void()> Remote(std::function<void()> task) const;
@@ -70,6 +74,16 @@ class Requester {
           done_(std::move(done)) {}
 
    private:
+    std::string_view Keyspace() override {
+      const std::string& keyspace = this->request().header().keyspace();
+      if constexpr (std::is_same_v<Request, internal::v1::ExecuteRequest>) {
+        if (IsDeepPipeline(this->request())) {
+          pipelines_account_ = keyspace + "/";  // no keyspace has such a name
+          return pipelines_account_;
+        }
+      }
+      return keyspace;
+    }
     void Respond(absl::StatusOr<ResponseOf<Request>>&& response) override {
       response_ = std::move(response);
       // Many readers can produce replies faster than the loop takes them.
@@ -104,6 +118,7 @@ class Requester {
     const Admission* const admission_;
     const std::shared_ptr<Mailbox> mailbox_;
     Done<Request> done_;
+    std::string pipelines_account_;
     absl::StatusOr<ResponseOf<Request>> response_;
   };
 

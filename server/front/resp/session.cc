@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "proto/error_detail.h"
+#include "proto/keyspace_settings.h"
 #include "server/cluster/state/access.h"
 #include "server/front/resp/error_replies.h"
 #include "server/front/resp/native_call.h"
@@ -29,8 +30,8 @@ constexpr size_t kWindowMin = 16;
 constexpr size_t kCommandOverheadBytes = 128;
 constexpr size_t kWatchedKeyBytes = 64;
 constexpr std::string_view kStoppingError = "TRYAGAIN not done: the connection is being closed";
-constexpr std::string_view kEarlierFailedError =
-    "TRYAGAIN not done: an earlier command of this pipeline failed";
+constexpr std::string_view kPipelineFailedError =
+    "TRYAGAIN not done: another command of this pipeline failed";
 
 bool IsOneOf(std::string_view name, std::initializer_list<std::string_view> names) {
   return std::ranges::find(names, name) != names.end();
@@ -144,7 +145,7 @@ void Session::ReadView(const ClusterView* view) {
   if (keyspace == nullptr) {
     return;
   }
-  target_.native = keyspace->policy().routing() != kv::v1::ROUTING_REDIS;
+  target_.native = !IsRedis(keyspace->policy());
   target_.siblings = keyspace->policy().conflict() == kv::v1::CONFLICT_SIBLINGS;
   target_.session_reads = keyspace->policy().read() == kv::v1::READ_MODE_SESSION;
   // A request that used many seconds of a rate quota would make the next ones time out.
@@ -523,25 +524,27 @@ void Session::Complete(std::string_view replies, size_t count) {
 
 void Session::Fail(const absl::Status& error, bool half_done) {
   const bool maybe_done = half_done || OutcomeOf(error) != kv::v1::OUTCOME_NOT_DONE;
-  const std::string not_done = NotDoneError(error, client_.keyspace);
-  bool any_unknown = false;
+  const auto sent = std::span(pending_).first(std::min(window_, pending_.size()));
+  const auto writes = [](const Pending& pending) { return pending.access != REDIS_ACCESS_READ; };
+  const bool any_unknown = maybe_done && std::ranges::any_of(sent, writes);
+  const std::string not_done =
+      any_unknown ? std::string(kPipelineFailedError) : NotDoneError(error, client_.keyspace);
   std::string replies;
   for (size_t i = 0; i < pending_.size(); ++i) {
-    const bool unknown = maybe_done && i < window_ && pending_[i].access != REDIS_ACCESS_READ;
+    const bool unknown = maybe_done && i < sent.size() && writes(pending_[i]);
     replies += EncodeError(unknown ? UnknownOutcomeError(error) : not_done);
-    any_unknown |= unknown;
   }
   ExecuteRequest().Swap(&request_);
   Complete(replies, pending_.size());
   closing_ |= any_unknown;
-  if (any_unknown || not_done.starts_with("TRYAGAIN")) {
-    RefuseReceived(kEarlierFailedError);
+  if (not_done.starts_with("TRYAGAIN")) {
+    RefuseReceived(kPipelineFailedError);
   }
 }
 
 void Session::Resume() {
   in_flight_ = false;
-  Pump();
+  requester_.stopped() ? Stop() : Pump();  // the leader may have answered only a part
   changed_();
 }
 

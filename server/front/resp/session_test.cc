@@ -138,6 +138,30 @@ TEST_F(SessionTest, UnknownOutcomeIsNotRetriedAndEndsTheSession) {
   EXPECT_EQ(requests.size(), 1U);
 }
 
+TEST_F(SessionTest, ReadBesideAWriteWhoseReplyIsLostMayBeTriedAgain) {
+  FailWith(MakeError(kv::v1::REASON_ANSWER_TOO_LARGE, kv::v1::OUTCOME_UNKNOWN, "large"), 1);
+  EXPECT_EQ(Words("incr a\nget a\n"), "-UNKNOWN -TRYAGAIN");
+}
+
+TEST_F(SessionTest, SingleReadPassesPipelinesThatFillTheLimitForReads) {
+  std::vector<std::unique_ptr<Session>> others(101);
+  for (auto& other : others) {
+    other = Connect();
+    other->Receive("get a\nget b\nget c\nget d\nget e\nget f\nget g\nget h\n");
+  }
+  EXPECT_EQ(requests.size(), 100U);
+  session->Receive("get a\n");
+  EXPECT_EQ(requests.size(), 101U);
+}
+
+TEST_F(SessionTest, StopEndsAPartlyAnsweredPipeline) {
+  answered_max = 1;
+  session->Receive("incr a\nincr a\nincr a\n");
+  session->Stop();
+  EXPECT_EQ(Words(""), ":1 -TRYAGAIN -TRYAGAIN");
+  EXPECT_TRUE(session->finished());
+}
+
 TEST_F(SessionTest, HalfDoneFlushIsUnknown) {
   service.execute = [this](const auto&, const auto& request, auto reply) {
     internal::v1::ExecuteResponse begun;
