@@ -18,7 +18,7 @@ ROOT = pathlib.Path(__file__).resolve().parent.parent.parent
 PAGE = ROOT / "docs" / "operating" / "kvd.md"
 _TABLE = re.compile(r"(?<=<!-- options -->\n).*?(?=<!-- /options -->)", re.DOTALL)
 # The padding after a long option is one blank, so a value is recognised by its capitals.
-_OPTION = re.compile(r"  (--[a-z0-9-]+(?: [A-Z][A-Z:=,…]*(?= ))?) +(.+?)(?: Default: (.+)\.)?")
+_OPTION = re.compile(r"  (--[a-z0-9-]+(?: [A-Z][A-Z:=,…\[\]]*(?= ))?) +(.+?)(?: Default: (.+)\.)?")
 
 
 def table_of(help_text: str) -> str:
