@@ -131,11 +131,19 @@ bool CachePartition::IsStuck() const {
 CachePartition::Room CachePartition::TakeRoom(size_t bytes) {
   admitted_bytes_ += bytes;
   credit_bytes_ -= credit_bytes_ > 0 ? static_cast<int64_t>(bytes) : 0;
-  return {nullptr, [self = shared_from_this(), bytes](void* /*nothing*/) {
-            const MutexLock lock(&self->mutex_);
-            self->admitted_bytes_ -= bytes;
-            self->Wake();
-          }};
+  return {nullptr,
+          [self = shared_from_this(), bytes](void* /*nothing*/) { self->ReturnRoom(bytes); }};
+}
+
+void CachePartition::ReturnRoom(size_t bytes) {
+  {
+    const MutexLock lock(&mutex_);
+    admitted_bytes_ -= bytes;
+    if (!ClaimPump()) {
+      return;
+    }
+  }
+  PostPump();
 }
 
 absl::Status CachePartition::FullError() const {
@@ -197,11 +205,18 @@ CachePartition::Answers CachePartition::AnswerWaiters(bool is_tick) {
 }
 
 void CachePartition::Wake() {
-  const bool may_answer = !waiters_.empty() && (HasRoom() || IsStuck());
-  if (!closed_ && !pump_posted_ && (may_answer || NeedsRound())) {
-    pump_posted_ = true;
-    context_->control->Post([self = shared_from_this()] { self->Pump(/*is_tick=*/false); });
+  if (ClaimPump()) {
+    PostPump();
   }
+}
+
+bool CachePartition::ClaimPump() {
+  const bool may_answer = !waiters_.empty() && (HasRoom() || IsStuck());
+  return !closed_ && (may_answer || NeedsRound()) && !std::exchange(pump_posted_, true);
+}
+
+void CachePartition::PostPump() {
+  context_->control->Post([self = shared_from_this()] { self->Pump(/*is_tick=*/false); });
 }
 
 void CachePartition::SetTimer(MonotonicTime when) {
@@ -340,18 +355,23 @@ void CachePartition::Evict(std::vector<DataPage::Entry> victims, const CacheSpec
 }
 
 void CachePartition::EndRound(uint64_t keys, uint64_t bytes) {
-  const MutexLock lock(&mutex_);
-  if (closed_) {
-    return;
+  {
+    const MutexLock lock(&mutex_);
+    if (closed_) {
+      return;
+    }
+    in_round_ = false;
+    failed_rounds_ = keys == 0 ? std::min(failed_rounds_ + 1, kFailedRoundsMax) : 0;
+    figures_.evictions += keys;
+    context_->evictions.With({figures_.keyspace}).Add(keys);
+    if (figures_.size.bytes >= LimitOf(spec_)) {
+      credit_bytes_ = std::min<int64_t>(credit_bytes_, 0) + static_cast<int64_t>(bytes / 2);
+    }
+    if (!ClaimPump()) {
+      return;
+    }
   }
-  in_round_ = false;
-  failed_rounds_ = keys == 0 ? std::min(failed_rounds_ + 1, kFailedRoundsMax) : 0;
-  figures_.evictions += keys;
-  context_->evictions.With({figures_.keyspace}).Add(keys);
-  if (figures_.size.bytes >= LimitOf(spec_)) {
-    credit_bytes_ = std::min<int64_t>(credit_bytes_, 0) + static_cast<int64_t>(bytes / 2);
-  }
-  Wake();
+  PostPump();
 }
 
 }  // namespace quorate

@@ -81,6 +81,11 @@ class CachePartition : public std::enable_shared_from_this<CachePartition> {
   void SizeTable() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   // Posts a Pump if there is work for it.
   void Wake() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  // These are the halves of Wake. What a node's Stop can reach must unlock between them, because
+  // the simulator then runs a task inside Post.
+  [[nodiscard]] bool ClaimPump() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void PostPump();
+  void ReturnRoom(size_t bytes);
   // Makes sure of a tick by about `when`.
   void SetTimer(MonotonicTime when) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   // Runs on the control loop, and in Close.

@@ -105,6 +105,21 @@ TEST_F(CacheTest, ABurstWaitsAtTheLimit) {
   ExpectCounted();
 }
 
+TEST_F(CacheTest, ANodeStopsWhileWritesHoldRoomAndWaitForIt) {
+  FoundCache();
+  const uint32_t leader = Leader().machine;
+  for (int i = 0; i < 20; ++i) {
+    client_.core().Put(kExpiring, KeyOf(i), std::string(kBudget / 5, 'v'), {}, [](const auto&) {});
+  }
+  ASSERT_TRUE(scheduler_.RunUntilTrue([&] { return cluster_.Sum("quorate_cache_waits_total") > 0; },
+                                      kTimeout));
+  cluster_.machine(leader).RunLoopsAtOnce();
+  cluster_.node(leader)->Stop();
+  cluster_.Crash(leader, CrashKind::kProcess);
+  PutMore(1);
+  ExpectCounted();
+}
+
 TEST_F(CacheTest, WritesFailWhileEvictionStalls) {
   FoundCache();
   OnLeadersReaders(&SimExecutor::Pause);
