@@ -17,13 +17,15 @@ _APART = ("unshare", "--mount", "--pid", "--fork", "--kill-child", "--mount-proc
 
 # What the official image leaves out to be slim.
 _NOT_SLIM = ("doc", "man", "info", "locale")
+# Without this hook, Debian 12 installs usrmerge and with it 45 MB of Perl, which the official image lacks.
+_HOOKS = ("--hook-dir=/usr/share/mmdebstrap/hooks/merged-usr",) if SUITE == "bookworm" else ()
 
 
 def _bootstrap(engine, folder):
     archive = os.path.join(folder, "base.tar")
     mirror = shell.run(["tools/setup", "mirror"]).stdout.strip()
     slim = [f"--dpkgopt=path-exclude=/usr/share/{name}/*" for name in _NOT_SLIM]
-    shell.run([*_APART, "mmdebstrap", "--variant=minbase", *slim, SUITE, archive, mirror],
+    shell.run([*_APART, "mmdebstrap", "--variant=minbase", *slim, *_HOOKS, SUITE, archive, mirror],
               env={**os.environ, "TMPDIR": folder}, seconds=_BOOTSTRAP_SECONDS)
     engine.run("import", *engine.policy_flags, archive, NAME, seconds=_BOOTSTRAP_SECONDS)
 

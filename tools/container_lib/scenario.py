@@ -237,9 +237,12 @@ def _check_redis(cluster: Cluster) -> None:
     cluster.up(_FILES_WITH_REDIS)
 
     def takes_a_write(port: int) -> bool:
-        with socket.create_connection(("127.0.0.1", port), _PATIENCE_SECONDS) as connection:
-            connection.sendall(b"SET greeting hello\r\n")
-            return connection.recv(1) == b"+"
+        try:
+            with socket.create_connection(("127.0.0.1", port), _PATIENCE_SECONDS) as connection:
+                connection.sendall(b"SET greeting hello\r\n")
+                return connection.recv(1) == b"+"
+        except OSError as problem:
+            raise shell.Failure(f"port {port}: {problem}") from problem
 
     wait_for("all nodes serve Redis clients", _PATIENCE_SECONDS, lambda: all(map(takes_a_write, cluster.redis_ports)))
     expect(True, "all nodes serve Redis clients")
