@@ -266,6 +266,7 @@ class Process {
 };
 
 absl::Status Process::Start() {
+  WarnOfTightMemory(options_, size_);
   const Clock* clock = runtime_.runtime().clock;
   ASSIGN_OR_RETURN(tls_, NodeTls::Open(options_.tls.value_or(TlsMode::kOff), options_.tls_paths,
                                        clock, runtime_.runtime().metrics.get()));
@@ -366,7 +367,6 @@ GrpcServerOptions Process::ClientPortOptions() {
 }
 
 RequestEntryOptions Process::EntryOptions() {
-  WarnOfTightMemory(options_, size_);
   RequestEntryOptions options{.limits = AdmissionLimits::For(size_.memory_limit_bytes),
                               .memory_bytes = ResidentBytes};
   options.observe.registry = runtime_.runtime().metrics;

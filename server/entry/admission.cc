@@ -106,9 +106,9 @@ const AdmissionLimits::Bound& Admission::BoundOf(RequestKind kind) const {
   return limits_.admin;
 }
 
-Admission::KeyspaceHash Admission::HashOf(std::string_view keyspace) {
-  return static_cast<KeyspaceHash>(
-      keyspace.empty() ? 0 : 1 + (std::hash<std::string_view>()(keyspace) % (kKeyspaces - 1)));
+Admission::KeyspaceHash Admission::HashOf(std::string_view keyspace, bool pipelined) {
+  const size_t hash = std::hash<std::string_view>()(keyspace) + (pipelined ? 1 : 0);
+  return static_cast<KeyspaceHash>(keyspace.empty() ? 0 : 1 + (hash % (kKeyspaces - 1)));
 }
 
 absl::Status Admission::Enter(RequestKind kind, size_t bytes, KeyspaceHash keyspace) {

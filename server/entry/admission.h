@@ -97,9 +97,9 @@ class Admission {
   explicit Admission(const AdmissionLimits& limits);
 
   // Identifies a keyspace's counters, which names with equal hashes share. 0 stands for no
-  // keyspace.
+  // keyspace. A keyspace's deep pipelines have other counters than its single requests.
   using KeyspaceHash = uint16_t;
-  [[nodiscard]] static KeyspaceHash HashOf(std::string_view keyspace);
+  [[nodiscard]] static KeyspaceHash HashOf(std::string_view keyspace, bool pipelined = false);
 
   // Admits a request. On success the caller must later call Leave with the same kind and keyspace.
   [[nodiscard]] absl::Status Enter(RequestKind kind, size_t bytes, KeyspaceHash keyspace = 0);
@@ -223,8 +223,9 @@ class AdmissionTicket {
   }
 
   // Admits the request, or fails and reserves nothing. Call it once.
-  [[nodiscard]] absl::Status Enter(size_t request_bytes, std::string_view keyspace = "") {
-    keyspace_ = Admission::HashOf(keyspace);
+  [[nodiscard]] absl::Status Enter(size_t request_bytes, std::string_view keyspace = "",
+                                   bool pipelined = false) {
+    keyspace_ = Admission::HashOf(keyspace, pipelined);
     expected_bytes_ = admission_->ExpectedAnswerBytes(kind_, keyspace_);
     bytes_ = request_bytes + expected_bytes_;
     absl::Status status = admission_->Enter(kind_, bytes_, keyspace_);

@@ -76,7 +76,8 @@ class IncomingRequest : public std::enable_shared_from_this<IncomingRequest<Requ
   // Reserves memory in place of the previous reservation. Enter does this itself, so a front calls
   // it only before it reads or parses a large request. Pass an error on as the arrival's refusal.
   [[nodiscard]] absl::Status Admit(size_t bytes) {
-    return ticket_.emplace(&entry_->admission(), method_.kind).Enter(bytes, Keyspace());
+    return ticket_.emplace(&entry_->admission(), method_.kind)
+        .Enter(bytes, Keyspace(), IsPipelined());
   }
 
   // Call one of these once. `serve` has the signature of RpcService::Call.
@@ -120,6 +121,7 @@ class IncomingRequest : public std::enable_shared_from_this<IncomingRequest<Requ
   virtual void OnDropped() { OnReply(NodeStoppingError(/*maybe_done=*/method_.writes)); }
   // Returns the keyspace that the request's memory is charged to.
   [[nodiscard]] virtual std::string_view Keyspace() { return KeyspaceInHeader(request_); }
+  [[nodiscard]] virtual bool IsPipelined() { return false; }
 
  private:
   using OwnReply = ReplyOnce<IncomingRequest, Response>;

@@ -4,8 +4,6 @@
 #include <atomic>
 #include <functional>
 #include <memory>
-#include <string>
-#include <string_view>
 #include <type_traits>
 #include <utility>
 #include <vector>
@@ -74,15 +72,11 @@ class Requester {
           done_(std::move(done)) {}
 
    private:
-    std::string_view Keyspace() override {
-      const std::string& keyspace = this->request().header().keyspace();
+    bool IsPipelined() override {
       if constexpr (std::is_same_v<Request, internal::v1::ExecuteRequest>) {
-        if (IsDeepPipeline(this->request())) {
-          pipelines_account_ = keyspace + "/";  // no keyspace has such a name
-          return pipelines_account_;
-        }
+        return IsDeepPipeline(this->request());
       }
-      return keyspace;
+      return false;
     }
     void Respond(absl::StatusOr<ResponseOf<Request>>&& response) override {
       response_ = std::move(response);
@@ -118,7 +112,6 @@ class Requester {
     const Admission* const admission_;
     const std::shared_ptr<Mailbox> mailbox_;
     Done<Request> done_;
-    std::string pipelines_account_;
     absl::StatusOr<ResponseOf<Request>> response_;
   };
 

@@ -430,10 +430,14 @@ void Session::CallNatively(const CommandSpec& spec, redis::Arguments arguments) 
       });
 }
 
+std::span<const Session::Pending> Session::PendingInWindow() const {
+  return std::span(pending_).first(std::min(window_, pending_.size()));
+}
+
 void Session::SendRequest() {
   sealed_ = in_flight_ = true;
   request_.set_resp3(client_.resp3);
-  const auto sent = std::span(pending_).first(std::min(window_, pending_.size()));
+  const std::span<const Pending> sent = PendingInWindow();
   request_.set_access(std::ranges::max_element(sent, {}, &Pending::access)->access);
   ExecuteRequest request = std::exchange(request_, {});
   auto& rest = *request_.mutable_commands();
@@ -524,7 +528,7 @@ void Session::Complete(std::string_view replies, size_t count) {
 
 void Session::Fail(const absl::Status& error, bool half_done) {
   const bool maybe_done = half_done || OutcomeOf(error) != kv::v1::OUTCOME_NOT_DONE;
-  const auto sent = std::span(pending_).first(std::min(window_, pending_.size()));
+  const std::span<const Pending> sent = PendingInWindow();
   const auto writes = [](const Pending& pending) { return pending.access != REDIS_ACCESS_READ; };
   const bool any_unknown = maybe_done && std::ranges::any_of(sent, writes);
   const std::string not_done =

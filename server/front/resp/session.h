@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -114,6 +115,7 @@ class Session {
   void RefuseReceived(std::string_view error);
 
   void CallNatively(const redis::CommandSpec& spec, redis::Arguments arguments);
+  [[nodiscard]] std::span<const Pending> PendingInWindow() const;
   void SendRequest();
   void Execute(internal::v1::ExecuteRequest request);
   void OnExecuted(const internal::v1::ExecuteRequest& request,
