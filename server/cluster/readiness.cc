@@ -113,7 +113,8 @@ std::optional<NodeReadiness::Cause> Readiness::LostContact() const {
     // A node without replicas would otherwise stay ready while all that it forwards times out.
     is_only_unheard_ =
         has_leaders && view != nullptr && parts_.routes != nullptr &&
-        (parts_.routes->IsUnheard(view->self()) || (sound == 0 && parts_.routes->IsIsolated()));
+        (parts_.routes->IsUnheard(view->self()) ||
+         (sound == 0 && view->state().nodes_size() > 1 && parts_.routes->IsIsolated()));
     if (has_leaders && !is_only_unheard_) {
       leaderless_since_.reset();
     } else if (!leaderless_since_) {

@@ -23,6 +23,7 @@ class ReadinessTest : public ::testing::Test {
     internal::v1::ClusterState state;
     state.set_epoch(3);
     state.add_nodes()->mutable_node()->set_node_id(1);
+    state.add_nodes()->mutable_node()->set_node_id(2);
     kv::v1::Keyspace* keyspace = state.add_keyspaces();
     keyspace->set_keyspace_id(5);
     keyspace->set_name("orders");
@@ -86,12 +87,18 @@ TEST_F(ReadinessTest, NodeThatNoPeerHearsHasLostContact) {
   EXPECT_TRUE(while_peer_hears({}).ready()) << "older versions name nobody";
   EXPECT_THAT(while_peer_hears({NodeId(3)}).Reason(), HasSubstr("no other node hears"));
   EXPECT_TRUE(while_peer_hears({NodeId(1), NodeId(3)}).ready());
+}
+
+TEST_F(ReadinessTest, NodeWithoutReplicasThatHearsNobodyHasLostContact) {
+  const PeerRoutes routes(&clock_, seconds(2));
+  const Readiness readiness({.clock = &clock_, .host = &host_, .view = &view_, .routes = &routes});
+  EXPECT_TRUE(readiness.Get().ready());
   host_.figures.replicas.clear();
   for (int i = 0; i < 15; ++i) {
     (void)readiness.Get();
     clock_.RunFor(seconds(1));
   }
-  EXPECT_FALSE(readiness.Get().ready()) << "it hears nobody, and no replica would tell";
+  EXPECT_FALSE(readiness.Get().ready());
 }
 
 TEST_F(ReadinessTest, LosesContactWhenMostLeadersAreUnknownForLong) {

@@ -127,9 +127,9 @@ bool PeerRoutes::IsUnheard(NodeId self) const {
 bool PeerRoutes::IsIsolated() const {
   const MonotonicTime now = clock_->Now();
   const MutexLock lock(&mutex_);
-  return !peers_.empty() && std::ranges::none_of(peers_, [&](const auto& each) {
-    return IsRecent(each.second.reported, now);
-  });
+  return silence_ != Duration::zero() && std::ranges::none_of(peers_, [&](const auto& each) {
+           return IsRecent(each.second.reported, now);
+         });
 }
 
 size_t PeerRoutes::PaddingFor(NodeId self, NodeId peer) const {

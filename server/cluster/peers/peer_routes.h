@@ -43,7 +43,7 @@ class PeerRoutes {
   [[nodiscard]] size_t PaddingFor(NodeId self, NodeId peer) const;
   // Returns whether the peers hear each other but not this node, as after its disk was rolled back.
   [[nodiscard]] bool IsUnheard(NodeId self) const;
-  // Returns whether this node has heard peers, and all of them have fallen silent.
+  // Returns whether this node has not heard any peer recently.
   [[nodiscard]] bool IsIsolated() const;
 
  private:
