@@ -354,6 +354,7 @@ std::vector<KvdSetting> SettingsOf(const KvdOptions& options, const NodeSize& si
       {"workers", std::to_string(size.workers)},
       {"tls",
        std::string(kTlsModeNames.at(static_cast<size_t>(options.tls.value_or(TlsMode::kOff))))}};
+  const bool is_cache_lowered = size.cache_bytes < options.cache_bytes.value_or(0);
   std::vector<KvdSetting> settings;
   for (const OptionSpec& spec : OptionSpecs()) {
     KvdSetting& setting = settings.emplace_back(KvdSetting{.name = spec.name});
@@ -361,7 +362,7 @@ std::vector<KvdSetting> SettingsOf(const KvdOptions& options, const NodeSize& si
     const bool is_given = given != options.typed.end();
     if (spec.value.empty()) {
       setting.value = is_given && !given->second.values.empty() ? "true" : "false";
-    } else if (is_given) {
+    } else if (is_given && !(is_cache_lowered && setting.name == "cache-bytes")) {
       setting.value = fmt::format("{}", fmt::join(given->second.values, ","));
     } else {
       setting.value = settled.contains(spec.name) ? settled.at(spec.name) : spec.standard;

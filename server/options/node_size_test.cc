@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <array>
 
 #include "server/options/kvd_options.h"
@@ -41,6 +42,10 @@ TEST(NodeSizeTest, CacheThatWouldStopAllWritesIsLowered) {
   EXPECT_EQ(cache_within("2GiB"), 1024);
   EXPECT_EQ(cache_within("1GiB"), 564);
   EXPECT_EQ(cache_within("128MiB"), 8);
+  const std::vector<std::string> flags = {"--data-dir", "/data", "--cache-bytes", "1GiB"};
+  const KvdOptions options = ParseKvdOptions(flags, {}, "", "").value().options;
+  const auto settings = SettingsOf(options, SizeNode(options, {1, kGibibyte / 8}));
+  EXPECT_EQ(std::ranges::find(settings, "cache-bytes", &KvdSetting::name)->value, "8MiB");
 }
 
 TEST(NodeSizeTest, CacheAndWriteBuffersLeaveRoomBelowTheLimit) {
