@@ -68,7 +68,9 @@ RequestArrival Requester::NewArrival() {
           .deadline = std::max(deadline_, now + kAttemptTimeMin),
           .time = now,
           .given_up = std::move(given_up),
-          .refusal = port_->IsOutputFull() ? NoRoomForReplies() : absl::OkStatus()};
+          .refusal = stopped_in_pause_       ? NodeStoppingError(/*maybe_done=*/false)
+                           : port_->IsOutputFull() ? NoRoomForReplies()
+                                             : absl::OkStatus()};
 }
 
 Duration Requester::PauseAfter(const absl::Status& error) const {
@@ -87,6 +89,7 @@ void Requester::RetryLater(const absl::Status& error, Task retry) {
                 [this, mailbox = mailbox_] {
                   if (mailbox->open) {
                     ++retries_;
+                    stopped_in_pause_ = stopped_;
                     std::exchange(retry_, nullptr)();
                   }
                 });

@@ -128,7 +128,8 @@ class Requester {
   MonotonicTime deadline_{};
   int retries_ = 0;
   bool stopped_ = false;
-  Task retry_;  // kept here, so that its request is freed with the session
+  bool stopped_in_pause_ = false;  // so the retry that was waiting is refused
+  Task retry_;                     // kept here, so that its request is freed with the session
 };
 
 }  // namespace quorate::resp

@@ -548,7 +548,8 @@ void Session::Fail(const absl::Status& error, bool half_done) {
 
 void Session::Resume() {
   in_flight_ = false;
-  requester_.stopped() ? Stop() : Pump();  // the leader may have answered only a part
+  // The leader may have answered only a part. A FLUSHDB that has begun may finish.
+  requester_.stopped() && request_.cursor().empty() ? Stop() : Pump();
   changed_();
 }
 

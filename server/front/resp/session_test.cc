@@ -162,6 +162,26 @@ TEST_F(SessionTest, StopEndsAPartlyAnsweredPipeline) {
   EXPECT_TRUE(session->finished());
 }
 
+TEST_F(SessionTest, StopEndsAWriteThatWaitsForItsRetry) {
+  FailWith(no_leader, 1);
+  session->Receive("incr a\n");
+  time.RunDue();
+  session->Stop();
+  EXPECT_EQ(Words(""), "-TRYAGAIN");
+  EXPECT_EQ(requests.size(), 1U);
+}
+
+TEST_F(SessionTest, StopLetsAFlushFinish) {
+  service.execute = [this](const auto&, const auto& request, auto reply) {
+    internal::v1::ExecuteResponse begun;
+    begun.set_cursor("half");
+    reply(request.cursor() == "half" ? Execute(request) : begun);
+  };
+  session->Receive("flushdb\nincr a\n");
+  session->Stop();
+  EXPECT_EQ(Words(""), "+OK -TRYAGAIN");
+}
+
 TEST_F(SessionTest, HalfDoneFlushIsUnknown) {
   service.execute = [this](const auto&, const auto& request, auto reply) {
     internal::v1::ExecuteResponse begun;

@@ -346,6 +346,15 @@ TEST_F(ExecutorsTest, QuickRequestsPassSlowScripts) {
   EXPECT_EQ(TextOf(slow[3]), ":5\r\n");
 }
 
+TEST_F(ExecutorsTest, SlowScriptThatComesBackKeepsItsPlace) {
+  std::vector<Sent> younger(4);
+  for (Sent& each : younger) {
+    each = Send(1, Writes({"EVAL 100 0"}));
+  }
+  EXPECT_THAT(TextOf(Send(1, Writes({"EVAL 100 0"}), seconds(4))), HasSubstr(":"));
+  EXPECT_FALSE(younger.back()->answer);
+}
+
 TEST_F(ExecutorsTest, ASlowScriptRunsAsSoonAsItsTurnComes) {
   const MonotonicTime begun = cluster_.scheduler.Now();
   for (int i = 1; i <= 2; ++i) {

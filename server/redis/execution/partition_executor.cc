@@ -288,7 +288,11 @@ void PartitionExecutor::RunOne(Queued queued, Draft* draft) {
   if (records.obstacle() == OverlayRecords::Obstacle::kSlowRun) {
     queued.is_slow = true;
     ++undone_;
-    slow_.push_back(std::move(queued));
+    // A request whose id grew too old while it waited comes back, and must not lose its place.
+    const auto place =
+        std::ranges::upper_bound(slow_, execution.deadline, {},
+                                 [](const Queued& other) { return other.execution.deadline; });
+    slow_.insert(place, std::move(queued));
     return;
   }
   has_quick_clients_ = !queued.is_slow;

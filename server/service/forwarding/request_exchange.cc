@@ -11,6 +11,7 @@
 #include "proto/error_detail.h"
 #include "proto/result_status.h"
 #include "server/entry/incoming_request.h"
+#include "server/entry/redis_pipeline.h"
 #include "server/replication/applying/command_keys.h"
 #include "server/service/validate.h"
 
@@ -231,6 +232,7 @@ class RequestExchange::Incoming final
 
  private:
   std::string_view Keyspace() override { return KeyspaceOfForwarded(request()); }
+  bool IsPipelined() override { return IsDeepPipeline(request().execute()); }
   void OnDropped() override {}  // the sender notices that this node has stopped
   void Respond(absl::StatusOr<ForwardedResponse>&& response) override {
     // Many small reads may arrive together and return more data than the queue holds.
