@@ -4,7 +4,9 @@
 
 #include "common/status_macros.h"
 #include "server/cluster/state/cluster_state.h"
+#include "server/entry/request_entry.h"
 #include "server/node_parts.h"
+#include "server/redis/execution/page_sweepers.h"
 #include "server/runtime/log.h"
 #include "server/runtime/run_and_wait.h"
 
@@ -41,7 +43,8 @@ absl::Status Node::Start() {
   // Membership starts the replicas from the stored state, so listeners come first. The messenger
   // comes last, since peers' messages reach every part.
   parts.host->Listen({parts.membership.get(), parts.data_checks.get()});
-  parts.membership->Start(std::move(parts.cached), parts.owner_stream.get());
+  parts.view_listeners.all = {parts.owner_stream.get(), parts.redis->sweepers()};
+  parts.membership->Start(std::move(parts.cached), &parts.view_listeners);
   parts.messenger->Start({.replicas = parts.host.get(),
                           .pages = parts.pages.get(),
                           .owners = parts.owners.get(),
@@ -295,14 +298,17 @@ void Node::ComposeContext() {
   parts.context.replica_reader = parts.replica_reader.get();
   parts.context.liveness = parts.liveness.get();
   parts.context.sampler = parts.sampler.get();
-  parts.redis =
-      std::make_unique<redis::Executors>(runtime_,
-                                         redis::ExecutionParts{.clock = runtime_.clock,
-                                                               .host = parts.host.get(),
-                                                               .data = parts.data.get(),
-                                                               .scripts = options_.scripts,
-                                                               .caches = parts.caches.get()},
-                                         parts.identity.nonce);
+  const size_t memory_bytes_max =
+      options_.entry == nullptr ? 0 : options_.entry->admission().limits().memory_bytes_max;
+  parts.redis = std::make_unique<redis::Executors>(
+      runtime_,
+      redis::ExecutionParts{.clock = runtime_.clock,
+                            .host = parts.host.get(),
+                            .data = parts.data.get(),
+                            .scripts = options_.scripts,
+                            .caches = parts.caches.get(),
+                            .memory_bytes_max = memory_bytes_max},
+      parts.identity.nonce);
   parts.context.redis = parts.redis.get();
   parts.context.caches = parts.caches.get();
   parts.caches->EvictRedisBy(parts.redis.get());

@@ -4,6 +4,7 @@
 
 #include <atomic>
 #include <memory>
+#include <vector>
 
 #include "server/admin/admin_service.h"
 #include "server/admin/task_monitor.h"
@@ -48,6 +49,17 @@
 
 namespace quorate {
 
+// Passes each view that membership has published on to several parts.
+struct ViewListeners final : ViewListener {
+  void OnView(std::shared_ptr<const ClusterView> view) override {
+    for (ViewListener* const listener : all) {
+      listener->OnView(view);
+    }
+  }
+
+  std::vector<ViewListener*> all;
+};
+
 struct NodeOptions;
 
 // Returns the record that a node with these options advertises to the cluster.
@@ -75,6 +87,7 @@ struct NodeParts {
   std::unique_ptr<PeerRoutes> routes;
   std::unique_ptr<PeerMessenger> messenger;
   PublishedView view;
+  ViewListeners view_listeners;
   std::unique_ptr<Guard> guard;
   std::unique_ptr<AdmissionWindow> window;
   std::unique_ptr<StatePublisher> state_publisher;

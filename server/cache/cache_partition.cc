@@ -6,6 +6,7 @@
 #include "proto/error_detail.h"
 #include "proto/keyspace_kind.h"
 #include "server/cache/redis_evictor.h"
+#include "server/cache/redis_keys.h"
 #include "server/replication/replica_host.h"
 
 namespace quorate {
@@ -268,7 +269,8 @@ void CachePartition::BeginRound() {
   surveyed_last_ = !chooser_.is_surveyed() && !(is_urgent && surveyed_last_);
   const uint64_t record_bytes = (size.bytes / std::max<uint64_t>(size.keys, 1)) + 1;
   const uint64_t keys = BytesToFree() / record_bytes * kKeysReadPerVictim;
-  Round round{.surveys = surveyed_last_,
+  Round round{.is_redis = spec_.is_redis,
+              .surveys = surveyed_last_,
               .from = surveyed_last_ ? chooser_.survey_from() : chooser_.hand(),
               .keys = surveyed_last_ || failed_rounds_ > 1
                           ? kPageKeysMax
@@ -276,19 +278,42 @@ void CachePartition::BeginRound() {
   in_round_ = true;
   // Many partitions share a few readers. A Redis keyspace has one, which must not wait for KEYS.
   context_->host->PostRead(
-      group_, /*slow=*/!spec_.is_redis,
+      group_, /*slow=*/!spec_.is_redis, [self = shared_from_this(), round = std::move(round)] {
+        round.is_redis && !round.surveys ? self->SweepBefore(round) : self->RunRound(round);
+      });
+}
+
+void CachePartition::SweepBefore(Round round) {
+  context_->redis->AwaitSweep(
+      group_, [self = shared_from_this(), round = std::move(round)](bool has_succeeded) {
+        has_succeeded ? self->OnSwept(round) : self->EndRound(0, 0);
+      });
+}
+
+void CachePartition::OnSwept(Round round) {
+  {
+    const MutexLock lock(&mutex_);
+    if (BytesToFree() == 0) {
+      in_round_ = false;
+      return;
+    }
+  }
+  context_->host->PostRead(
+      group_, /*slow=*/false,
       [self = shared_from_this(), round = std::move(round)] { self->RunRound(round); });
 }
 
 void CachePartition::RunRound(const Round& round) {
   const MonotonicTime begun = context_->clock->Now();
-  auto page = context_->data->ReadPage(
-      context_->data->Snapshot(), replica_,
-      {.begin = round.from,
-       .limit = round.keys,
-       .bytes_max = kPageKeyBytesMax,
-       .keys_only = true,
-       .is_time_up = [&] { return context_->clock->Now() > begun + kPageTimeMax; }});
+  const DataPageRequest request{
+      .begin = round.from,
+      .limit = round.keys,
+      .bytes_max = kPageKeyBytesMax,
+      .keys_only = true,
+      .is_time_up = [&] { return context_->clock->Now() > begun + kPageTimeMax; }};
+  const DataStore& data = *context_->data;
+  auto page = round.is_redis ? ReadRedisKeys(data, replica_, request)
+                             : data.ReadPage(data.Snapshot(), replica_, request);
   if (!page.ok()) {
     context_->host->ReportUnreadable(group_, replica_, page.status()).IgnoreError();
     EndRound(0, 0);

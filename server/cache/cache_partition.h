@@ -63,6 +63,7 @@ class CachePartition : public std::enable_shared_from_this<CachePartition> {
     Callback<Room> done{};
   };
   struct Round {
+    bool is_redis = false;
     bool surveys = false;
     std::string from{};
     uint64_t keys = 0;
@@ -91,6 +92,9 @@ class CachePartition : public std::enable_shared_from_this<CachePartition> {
   // Runs on the control loop, and in Close.
   void Pump(bool is_tick);
   void BeginRound() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  // Orphaned pages must go before any key does.
+  void SweepBefore(Round round);
+  void OnSwept(Round round);
   // These two run on a reader.
   void RunRound(const Round& round);
   void Evict(std::vector<DataPage::Entry> victims, const CacheSpec& spec);

@@ -34,6 +34,9 @@ void VictimChooser::StartOver(bool only_ttl) {
 void VictimChooser::NoteRead(std::string_view key) { uses_.Note(UseHashOf(key)); }
 
 void VictimChooser::NoteStored(const CachedRecord& record) {
+  if (is_redis_ && record.key.starts_with(redis::kPageKind)) {
+    return;  // it would warm the keys that share its place in the table
+  }
   const uint64_t hash = UseHashOf(record.key);
   uses_.Note(hash);
   Sample(record, hash);

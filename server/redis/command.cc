@@ -1,6 +1,7 @@
 #include "server/redis/command.h"
 
 #include <algorithm>
+#include <utility>
 #include <vector>
 
 #include "fmt/format.h"
@@ -15,6 +16,22 @@ bool IsAllowed(const CommandSpec& spec, const Environment& environment) {
 
 std::string_view RefusalOf(const Environment& environment) {
   return environment.refusal.empty() ? "NOPERM this request may not write" : environment.refusal;
+}
+
+// Returns the keys whose positions depend on other arguments.
+CommandSpec::Keys MovableKeys(const CommandSpec& spec, const internal::v1::RedisCommand& command) {
+  const int count = command.arguments_size();
+  if (const int at = spec.keys.count_at; at != 0 && at < count) {
+    const int64_t keys = ParseInteger(command.arguments(at)).value_or(0);
+    return {at + 1, at + static_cast<int>(keys < 0 || keys >= count - at ? 0 : keys), 1};
+  }
+  for (int i = 1; spec.Has(CommandSpec::kNamesStreams) && i < count;
+       i += IsKeyword(command.arguments(i), "group") ? 3 : 1) {
+    if (IsKeyword(command.arguments(i), "streams")) {
+      return {i + 1, i + (count - i - 1) / 2, 1};
+    }
+  }
+  return {};
 }
 
 void RunTransaction(const Environment& environment, const internal::v1::RedisCommand& exec,
@@ -52,12 +69,17 @@ void RunTransaction(const Environment& environment, const internal::v1::RedisCom
 }  // namespace
 
 bool SpendSteps(const Environment& environment, size_t steps) {
-  if (environment.steps_left != nullptr &&
-      (*environment.steps_left -= static_cast<int64_t>(steps)) < 0) {
-    environment.records->ExceedLimit(
-        fmt::format("ERR the command needs more than {} steps; use fewer or smaller values, or a "
-                    "simpler pattern",
-                    kCommandStepsMax));
+  constexpr int64_t kStepsPerCheck = 16384;
+  int64_t unlimited = INT64_MAX;
+  int64_t& left = environment.steps_left == nullptr ? unlimited : *environment.steps_left;
+  if (std::cmp_less(left % kStepsPerCheck, steps)) {
+    environment.records->CheckCaller();
+  }
+  if ((left -= static_cast<int64_t>(steps)) < 0) {
+    environment.records->ExceedLimit(fmt::format(
+        "ERR the command needs more than {} steps; use fewer elements, smaller values or a "
+        "simpler pattern",
+        kCommandStepsMax));
   }
   return environment.records->status().ok();
 }
@@ -65,7 +87,7 @@ bool SpendSteps(const Environment& environment, size_t steps) {
 bool CheckReplyBytes(const Environment& environment, size_t bytes) {
   if (bytes > kReplyBytesMax) {
     environment.records->ExceedLimit(fmt::format(
-        "ERR the reply would exceed {} MiB; ask for fewer keys at a time", kReplyBytesMax >> 20));
+        "ERR the reply would exceed {} MiB; ask for less at a time", kReplyBytesMax >> 20));
   }
   return environment.records->status().ok();
 }
@@ -91,14 +113,11 @@ void ForEachKey(
   if (spec == nullptr) {
     return;
   }
-  CommandSpec::Keys keys = spec->keys;
-  if (spec->Has(CommandSpec::kRunsScript) && count > 3) {
-    const int64_t declared = ParseInteger(command.arguments(2)).value_or(0);
-    keys = {3, 2 + static_cast<int>(declared < 0 || declared > count - 3 ? 0 : declared), 1};
-  }
-  const int last = keys.last < 0 ? count + keys.last : std::min(keys.last, count - 1);
-  for (int i = keys.first; i > 0 && i <= last; i += keys.step) {
-    take(*spec, command.database(), command.arguments(i));
+  for (const CommandSpec::Keys& keys : {spec->keys, MovableKeys(*spec, command)}) {
+    const int last = keys.last < 0 ? count + keys.last : std::min(keys.last, count - 1);
+    for (int i = keys.first; i > 0 && i <= last; i += keys.step) {
+      take(*spec, command.database(), command.arguments(i));
+    }
   }
 }
 
@@ -117,7 +136,9 @@ void RunChecked(const CommandSpec& spec, const Call& call) {
 void RunCommand(const Environment& environment, const internal::v1::RedisCommand& command,
                 ReplyWriter& reply, std::string* cursor) {
   int64_t steps_left = kCommandStepsMax;
+  size_t held_bytes = 0;
   Environment limited = environment;
+  limited.held_bytes = &held_bytes;
   limited.steps_left = &steps_left;
   const size_t begin = reply.size();
   const ArgumentList arguments = ArgumentsOf(command);

@@ -24,8 +24,10 @@ namespace quorate::redis {
 // The largest reply to one command, MULTI or script.
 inline constexpr size_t kReplyBytesMax = size_t{17} << 20;
 // The most work of the commands of one MULTI or script, or of a single one. A step is a byte that a
-// pattern or LCS compares, or 8 bytes of a value that is read or written.
+// pattern or LCS compares, a byte of a collection's page, or 8 bytes of another value.
 inline constexpr int64_t kCommandStepsMax = 200'000'000;
+// The most memory for the collections of one command, on a node that has plenty.
+inline constexpr size_t kHeldBytesMax = size_t{128} << 20;
 
 using ArgumentList = absl::InlinedVector<std::string_view, 8>;
 [[nodiscard]] inline ArgumentList ArgumentsOf(const internal::v1::RedisCommand& command) {
@@ -41,11 +43,14 @@ struct Environment {
   uint64_t now_us = 0;  // the group time
   WallMicros wall_us = 0;
   size_t value_bytes_max = 0;  // of a stored record
+  size_t held_bytes_max = kHeldBytesMax;
   // As in the ExecuteRequest.
   internal::v1::RedisAccess access = internal::v1::REDIS_ACCESS_STORE;
   std::string_view refusal{};
   ScriptRunner* scripts = nullptr;  // null: scripts are off
-  int64_t* steps_left = nullptr;    // RunCommand sets this
+  // RunCommand sets these.
+  int64_t* steps_left = nullptr;
+  size_t* held_bytes = nullptr;  // see HeldMemory
 };
 
 // One run of one command. Its handler writes exactly one reply, unless it leaves a cursor.
@@ -77,13 +82,15 @@ struct CommandSpec {
     kScans = 1 << 3,          // it reads a range or is slow, so it has a request of its own
     kAnyKeyspace = 1 << 4,    // keyspaces without routing = redis offer it too
     kBeforeAuth = 1 << 5,     // it needs no authentication
-    kRunsScript = 1 << 6,     // `access` is only an upper bound, and argument 2 counts its keys
+    kRunsScript = 1 << 6,     // `access` is only an upper bound
+    kNamesStreams = 1 << 7,   // its keys are the first half of the arguments after STREAMS
   };
   // Positions in the arguments. A negative `last` counts from the end, and `first` = 0 means none.
   struct Keys {
     int first = 0;
     int last = 0;
     int step = 0;
+    int count_at = 0;  // if not 0, this argument counts further keys, which follow it
   };
 
   [[nodiscard]] bool Has(Flag flag) const { return (flags & flag) != 0; }

@@ -18,19 +18,10 @@ constexpr std::string_view kLackingCommands =
     " acl asking bgrewriteaof bgsave bitfield bitfield_ro bitop bitpos blmove blmpop blpop brpop "
     "brpoplpush bzmpop bzpopmax bzpopmin cluster debug dump failover fcall fcall_ro geoadd "
     "geodist geohash geopos georadius georadius_ro georadiusbymember georadiusbymember_ro "
-    "geosearch geosearchstore hdel hexists hget hgetall hincrby hincrbyfloat hkeys hlen hmget "
-    "hmset hrandfield hscan hset hsetnx hstrlen hvals lastsave lindex linsert llen lmove lmpop "
-    "lolwut lpop lpos lpush lpushx lrange lrem lset ltrim migrate monitor pfadd pfcount pfdebug "
-    "pfmerge pfselftest psubscribe psync publish pubsub punsubscribe "
-    "replconf replicaof restore restore-asking rpop rpoplpush rpush rpushx sadd save scard "
-    "sdiff sdiffstore shutdown sinter sintercard sinterstore sismember slaveof smembers "
-    "smismember smove sort sort_ro spop spublish srandmember srem sscan ssubscribe subscribe "
-    "sunion sunionstore sunsubscribe swapdb sync unsubscribe xack xadd xautoclaim xclaim xdel "
-    "xgroup xinfo xlen xpending xrange xread xreadgroup xrevrange xsetid xtrim zadd zcard "
-    "zcount zdiff zdiffstore zincrby zinter zintercard zinterstore zlexcount zmpop zmscore "
-    "zpopmax zpopmin zrandmember zrange zrangebylex zrangebyscore zrangestore zrank zrem "
-    "zremrangebylex zremrangebyrank zremrangebyscore zrevrange zrevrangebylex zrevrangebyscore "
-    "zrevrank zscan zscore zunion zunionstore ";
+    "geosearch geosearchstore lastsave lolwut migrate monitor pfadd pfcount pfdebug pfmerge "
+    "pfselftest psubscribe psync publish pubsub punsubscribe replconf replicaof restore "
+    "restore-asking save shutdown slaveof sort sort_ro spublish ssubscribe subscribe "
+    "sunsubscribe swapdb sync unsubscribe ";
 
 // Redis checks these along with the command, so that a wrong one aborts a MULTI.
 struct Subcommand {
@@ -39,9 +30,12 @@ struct Subcommand {
   int arity;
 };
 constexpr Subcommand kSubcommands[] = {
-    {"memory", "help", 2},     {"memory", "usage", -3}, {"object", "encoding", 3},
-    {"object", "freq", 3},     {"object", "help", 2},   {"object", "idletime", 3},
-    {"object", "refcount", 3},
+    {"memory", "help", 2},        {"memory", "usage", -3},   {"object", "encoding", 3},
+    {"object", "freq", 3},        {"object", "help", 2},     {"object", "idletime", 3},
+    {"object", "refcount", 3},    {"xgroup", "create", -5},  {"xgroup", "createconsumer", 5},
+    {"xgroup", "delconsumer", 5}, {"xgroup", "destroy", 4},  {"xgroup", "help", 2},
+    {"xgroup", "setid", -5},      {"xinfo", "consumers", 4}, {"xinfo", "groups", 3},
+    {"xinfo", "help", 2},         {"xinfo", "stream", -3},
 };
 
 void Ping(const Call& call) {
@@ -90,10 +84,10 @@ std::vector<CommandSpec> ControlCommands() {
       {"unwatch", 1, nullptr, kReads, {}, kSession | kNoScript, "transactions"},
       {"watch", -2, WatchKeys, kReads, kAllKeys, kNeedsExecutor | kNoScript, "transactions"},
 
-      {"eval", -3, PassToScripts, kStores, {}, kEval, "scripting"},
-      {"eval_ro", -3, PassToScripts, kReads, {}, kEval, "scripting"},
-      {"evalsha", -3, PassToScripts, kStores, {}, kEval, "scripting"},
-      {"evalsha_ro", -3, PassToScripts, kReads, {}, kEval, "scripting"},
+      {"eval", -3, PassToScripts, kStores, {.count_at = 2}, kEval, "scripting"},
+      {"eval_ro", -3, PassToScripts, kReads, {.count_at = 2}, kEval, "scripting"},
+      {"evalsha", -3, PassToScripts, kStores, {.count_at = 2}, kEval, "scripting"},
+      {"evalsha_ro", -3, PassToScripts, kReads, {.count_at = 2}, kEval, "scripting"},
       {"function", -2, nullptr, kReads, {}, kLocalOnly, "scripting"},
       {"script", -2, PassToScripts, kStores, {}, kNeedsExecutor | kNoScript, "scripting"},
 
@@ -119,6 +113,16 @@ std::vector<CommandSpec> AllCommands() {
   add(StringCommands(), "string");
   add(LcsCommands(), "string");
   add(BitmapCommands(), "bitmap");
+  add(HashCommands(), "hash");
+  add(ListCommands(), "list");
+  add(SetCommands(), "set");
+  add(SortedSetCommands(), "sorted-set");
+  add(SortedSetRangeCommands(), "sorted-set");
+  add(SortedSetAlgebraCommands(), "sorted-set");
+  add(StreamCommands(), "stream");
+  add(StreamGroupCommands(), "stream");
+  add(StreamClaimCommands(), "stream");
+  add(StreamInfoCommands(), "stream");
   add(KeyCommands(), "generic");
   add(ExpiryCommands(), "generic");
   add(ScanCommands(), "generic");
@@ -159,6 +163,19 @@ absl::Status CheckSubcommand(std::string_view command, Arguments arguments) {
     }
   }
   return needs_one ? UnknownSubcommandError(arguments) : absl::OkStatus();
+}
+
+// A full keyspace must still allow the subcommands of XGROUP that remove something.
+const CommandSpec* WithAccessOfSubcommand(const CommandSpec* spec, Arguments arguments) {
+  if (spec->name != "xgroup" ||
+      !(IsKeyword(arguments[1], "destroy") || IsKeyword(arguments[1], "delconsumer"))) {
+    return spec;
+  }
+  static const CommandSpec kRemoving = [](CommandSpec row) {
+    row.access = kWrites;
+    return row;
+  }(*spec);
+  return &kRemoving;
 }
 
 // A name's first eight bytes in lower case, as a number that sorts like the name.
@@ -205,7 +222,7 @@ absl::StatusOr<const CommandSpec*> CheckCommand(Arguments arguments) {
     return ArityError(spec->name);
   }
   RETURN_IF_ERROR(CheckSubcommand(spec->name, arguments));
-  return spec;
+  return WithAccessOfSubcommand(spec, arguments);
 }
 
 }  // namespace quorate::redis

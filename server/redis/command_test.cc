@@ -31,10 +31,14 @@ TEST_F(CommandTest, EachCommandAnswersAnyArgumentsAndKeepsToItsAccess) {
   for (const CommandSpec& spec : CommandTable()) {
     EXPECT_EQ(FindCommand(UpperCase(spec.name)), &spec);
     for (std::vector words{std::string(spec.name)}; words.size() < 7; words.emplace_back("1")) {
-      Exec({"flushall", "set 1 1 ex 9"});
-      Ask("watch 1");
-      EXPECT_NE(records_.Run(words), "") << spec.name;
-      EXPECT_TRUE(Exec({}) == "*0" || spec.access != internal::v1::REDIS_ACCESS_READ) << spec.name;
+      for (const char* create :
+           {"set 1 1", "hset 1 1 1", "rpush 1 1", "sadd 1 1", "zadd 1 1 1", "xadd 1 1 1 1"}) {
+        Exec({"flushall", create, "expire 1 9"});
+        Ask("watch 1");
+        EXPECT_NE(records_.Run(words), "") << spec.name << " after " << create;
+        EXPECT_TRUE(Exec({}) == "*0" || spec.access != internal::v1::REDIS_ACCESS_READ)
+            << spec.name << " after " << create;
+      }
     }
   }
 }
@@ -92,6 +96,38 @@ TEST_F(CommandTest, ListsTheKeysOfCommands) {
   std::string names;
   ForEachKey(exec, [&](const CommandSpec&, uint32_t, std::string_view name) { names += name; });
   EXPECT_EQ(names, "abcdef");
+}
+
+TEST_F(CommandTest, ListsTheKeysThatFollowACountOrTheWordStreams) {
+  const std::map<std::string, std::string> keys_of = {
+      {"lmpop 2 a b left count 1", "ab"},
+      {"zmpop 1 a min", "a"},
+      {"sintercard 2 a b limit 1", "ab"},
+      {"zintercard 2 a b", "ab"},
+      {"zdiff 2 a b withscores", "ab"},
+      {"zinter 1 a weights 2", "a"},
+      {"zunion 2 a b", "ab"},
+      {"zdiffstore a 1 b", "ab"},
+      {"zinterstore a 2 b c", "abc"},
+      {"zunionstore a 2 b c weights 1 2", "abc"},
+      {"zunionstore a 2 b", "a"},
+      {"zunionstore a", "a"},
+      {"zunion -1 a", ""},
+      {"zunion x a", ""},
+      {"zunion 4294967297 a", ""},
+      {"xread count 1 STREAMS a b 0 0", "ab"},
+      {"xread streams streams a 0 0", "streamsa"},
+      {"xread count 1 streams", ""},
+      {"xreadgroup group streams streams noack streams a b > >", "ab"},
+      {"xreadgroup count 1 group g group streams a >", "a"},
+      {"xreadgroup group", ""},
+  };
+  for (const auto& [line, keys] : keys_of) {
+    std::string names;
+    ForEachKey(TestRecords::Message(WordsOf(line)),
+               [&](const CommandSpec&, uint32_t, std::string_view name) { names += name; });
+    EXPECT_EQ(names, keys) << line;
+  }
 }
 
 TEST_F(CommandTest, TheManualListsTheTable) {

@@ -15,6 +15,16 @@ namespace quorate::redis {
 [[nodiscard]] std::vector<CommandSpec> KeyCommands();
 [[nodiscard]] std::vector<CommandSpec> ExpiryCommands();
 [[nodiscard]] std::vector<CommandSpec> ScanCommands();
+[[nodiscard]] std::vector<CommandSpec> HashCommands();
+[[nodiscard]] std::vector<CommandSpec> ListCommands();
+[[nodiscard]] std::vector<CommandSpec> SetCommands();
+[[nodiscard]] std::vector<CommandSpec> SortedSetCommands();
+[[nodiscard]] std::vector<CommandSpec> SortedSetRangeCommands();
+[[nodiscard]] std::vector<CommandSpec> SortedSetAlgebraCommands();
+[[nodiscard]] std::vector<CommandSpec> StreamCommands();
+[[nodiscard]] std::vector<CommandSpec> StreamGroupCommands();
+[[nodiscard]] std::vector<CommandSpec> StreamClaimCommands();
+[[nodiscard]] std::vector<CommandSpec> StreamInfoCommands();
 
 inline constexpr auto kReads = internal::v1::REDIS_ACCESS_READ;
 inline constexpr auto kWrites = internal::v1::REDIS_ACCESS_WRITE;

@@ -1,7 +1,10 @@
+#include <string>
 #include <utility>
 #include <vector>
 
 #include "common/status_macros.h"
+#include "server/redis/collections/collection.h"
+#include "server/redis/collections/collection_header.h"
 #include "server/redis/handlers.h"
 #include "server/redis/stored_key.h"
 #include "server/redis/user_key.h"
@@ -46,7 +49,8 @@ absl::StatusOr<int> TransferKey(const Call& call, const Transfer& transfer) {
   }
   const UserKey source(call);
   const UserKey target(call.environment, transfer.database, transfer.name);
-  if (!transfer.replace && target.Find(Lookup::kPeek) != nullptr) {
+  // The target is read in any case, so that the sweep learns of its pages.
+  if (target.Find(Lookup::kPeek) != nullptr && !transfer.replace) {
     return 0;
   }
   const Record* found = source.Find(Lookup::kPeek);
@@ -54,7 +58,17 @@ absl::StatusOr<int> TransferKey(const Call& call, const Transfer& transfer) {
     return 0;
   }
   RETURN_IF_ERROR(target.CheckFits(0));
+  const std::string id(CollectionIdOf(found->value));
+  if (!id.empty() && transfer.keep_source) {
+    ASSIGN_OR_RETURN(Collection collection,
+                     Collection::Open(source, found->value[0], Lookup::kPeek));
+    collection.CopyTo(target);
+    return 1;
+  }
   target.Put(*found);
+  if (!id.empty()) {
+    target.Own(id);
+  }
   if (!transfer.keep_source) {
     source.Remove();
   }
@@ -130,8 +144,8 @@ absl::Status Memory(const Call& call) {
     }
   }
   if (const Record* found = UserKey(call, 2).Find(Lookup::kPeek)) {
-    call.reply.Integer(
-        static_cast<int64_t>(kKeyPrefixBytes + call.arguments[2].size() + found->value.size()));
+    call.reply.Integer(static_cast<int64_t>(kKeyPrefixBytes + call.arguments[2].size() +
+                                            found->value.size() + PageBytesOf(found->value)));
   } else {
     call.reply.Null();
   }

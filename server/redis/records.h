@@ -41,7 +41,7 @@ class Records {
  public:
   virtual ~Records() = default;
 
-  // Returns null if the record is absent. The pointer is valid until the next call of any method.
+  // Returns null if the record is absent. The pointer is valid until any record is used again.
   [[nodiscard]] virtual const Record* Find(std::string_view key, Lookup lookup) = 0;
   // These read nothing. They fail once the command has written too much.
   virtual void Put(std::string_view key, Record record) = 0;

@@ -1,7 +1,5 @@
 #include <algorithm>
-#include <charconv>
 #include <cmath>
-#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -10,6 +8,7 @@
 #include "common/status_macros.h"
 #include "server/redis/glob.h"
 #include "server/redis/handlers.h"
+#include "server/redis/scan_options.h"
 #include "server/redis/stored_key.h"
 #include "server/redis/user_key.h"
 
@@ -47,12 +46,6 @@ class KeyWalk {
   Records& records_;
   std::string next_;
   std::string end_;
-};
-
-struct ScanOptions {
-  std::string_view pattern = "*";
-  std::optional<std::string_view> type{};
-  int64_t count = 10;
 };
 
 // Collects the reply of KEYS or SCAN.
@@ -97,41 +90,10 @@ void ListKeys(const Call& call) {
   names.Reply();
 }
 
-// Redis accepts a sign, and an empty cursor. A number that is no position ends the scan.
-absl::StatusOr<uint64_t> ParseScanCursor(std::string_view text) {
-  const bool negative = text.starts_with('-');
-  const char* begin = text.data() + (negative || text.starts_with('+') ? 1 : 0);
-  const char* end = text.data() + text.size();
-  uint64_t cursor = 0;
-  const auto parsed = std::from_chars(begin, end, cursor);
-  if (!text.empty() && (parsed.ec != std::errc() || parsed.ptr != end)) {
-    return CommandError("ERR invalid cursor");
-  }
-  return std::min(negative ? -cursor : cursor, kPositions - 1);
-}
-
-absl::StatusOr<ScanOptions> ParseScanOptions(Arguments words) {
-  ScanOptions options;
-  for (; words.size() >= 2 && options.count > 0; words = words.subspan(2)) {
-    if (IsKeyword(words[0], "match")) {
-      options.pattern = words[1];
-    } else if (IsKeyword(words[0], "type")) {
-      options.type = words[1];
-    } else if (IsKeyword(words[0], "count")) {
-      ASSIGN_OR_RETURN(options.count, ParseInteger(words[1]));
-    } else {
-      break;
-    }
-  }
-  if (!words.empty() || options.count < 1) {
-    return SyntaxError();
-  }
-  return options;
-}
-
 absl::Status Scan(const Call& call) {
   ASSIGN_OR_RETURN(const uint64_t cursor, ParseScanCursor(call.arguments[1]));
-  ASSIGN_OR_RETURN(const ScanOptions options, ParseScanOptions(call.arguments.subspan(2)));
+  ASSIGN_OR_RETURN(const ScanOptions options,
+                   ParseScanOptions(call.arguments.subspan(2), /*allows_type=*/true));
   MatchingNames names(call, options);
   KeyWalk walk(call, cursor);
   const auto entries = walk.NextPage(std::min(options.count, kScanCountMax));

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "common/routing_key.h"
+#include "server/redis/packing.h"
 
 namespace quorate::redis {
 
@@ -31,6 +32,18 @@ uint64_t PositionOfKey(std::string_view stored_key) {
 
 std::string_view NameOfKey(std::string_view stored_key) {
   return stored_key.substr(std::min(kKeyPrefixBytes, stored_key.size()));
+}
+
+std::string OwnerKey(std::string_view id) { return kOwnerKind + std::string(id); }
+
+std::string PageKey(std::string_view id, uint64_t number) {
+  std::string key = kPageKind + std::string(id);
+  PackOrdered(number, &key);
+  return key;
+}
+
+std::string_view CollectionIdOf(std::string_view value) {
+  return value.empty() || value[0] == kStringType ? "" : Unpacker(value.substr(1)).Bytes();
 }
 
 }  // namespace quorate::redis

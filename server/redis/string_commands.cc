@@ -1,12 +1,10 @@
 #include <algorithm>
-#include <cmath>
-#include <cstdio>
 #include <string>
 #include <vector>
 
 #include "common/status_macros.h"
-#include "common/stored_number.h"
 #include "server/redis/handlers.h"
+#include "server/redis/increments.h"
 #include "server/redis/set_options.h"
 #include "server/redis/user_key.h"
 
@@ -157,21 +155,10 @@ absl::Status Increment(const Call& call, int sign) {
   const UserKey key(call);
   ASSIGN_OR_RETURN(const Record* old, key.FindString(Lookup::kPeek));
   ASSIGN_OR_RETURN(const int64_t number, ParseInteger(old == nullptr ? "0" : StringOf(old)));
-  if (!SumFits(number, step)) {
-    return CommandError("ERR increment or decrement would overflow");
-  }
-  RETURN_IF_ERROR(key.PutString(std::to_string(number + step), DueUsOf(old)));
-  call.reply.Integer(number + step);
+  ASSIGN_OR_RETURN(const int64_t sum, IncrementedInteger(number, step));
+  RETURN_IF_ERROR(key.PutString(std::to_string(sum), DueUsOf(old)));
+  call.reply.Integer(sum);
   return absl::OkStatus();
-}
-
-// Seventeen decimals hide the rounding errors of a long double, so that 0.1 + 0.2 is 0.3.
-std::string DecimalText(long double number) {
-  char digits[5000];
-  std::string_view text(digits, std::snprintf(digits, sizeof(digits), "%.17Lf", number));
-  text = text.substr(0, text.find_last_not_of('0') + 1);
-  text.remove_suffix(text.ends_with('.') ? 1 : 0);
-  return std::string(text == "-0" ? "0" : text);
 }
 
 absl::Status IncrementByFloat(const Call& call) {
@@ -179,10 +166,7 @@ absl::Status IncrementByFloat(const Call& call) {
   ASSIGN_OR_RETURN(const Record* old, key.FindString(Lookup::kPeek));
   ASSIGN_OR_RETURN(const auto number, ParseLongDouble(old == nullptr ? "0" : StringOf(old)));
   ASSIGN_OR_RETURN(const auto step, ParseLongDouble(call.arguments[2]));
-  if (!std::isfinite(number + step)) {
-    return CommandError("ERR increment would produce NaN or Infinity");
-  }
-  const std::string sum = DecimalText(number + step);
+  ASSIGN_OR_RETURN(const std::string sum, IncrementedFloat(number, step));
   RETURN_IF_ERROR(key.PutString(sum, DueUsOf(old)));
   call.reply.Bulk(sum);
   return absl::OkStatus();

@@ -111,7 +111,7 @@ TEST_F(StringCommandsTest, AnOverlongKeyIsAbsentAndCannotBeWritten) {
 }
 
 TEST_F(StringCommandsTest, RefusesAValueOfAnotherType) {
-  records_.stored[StoredKey(0, "a")] = {};
+  Ask("rpush a 1");
   for (const char* line : {"get a", "incr a", "append a x", "set a 1 get", "bitcount a"}) {
     EXPECT_THAT(Ask(line), StartsWith("-WRONGTYPE")) << line;
   }

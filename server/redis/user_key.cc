@@ -20,8 +20,12 @@ const Record* UserKey::Find(Lookup lookup) const {
 }
 
 absl::StatusOr<const Record*> UserKey::FindString(Lookup lookup) const {
+  return FindOfType(kStringType, lookup);
+}
+
+absl::StatusOr<const Record*> UserKey::FindOfType(char type, Lookup lookup) const {
   const Record* record = Find(lookup);
-  if (record != nullptr && !record->value.starts_with(kStringType)) {
+  if (record != nullptr && !record->value.starts_with(type)) {
     return CommandError("WRONGTYPE Operation against a key holding the wrong kind of value");
   }
   return record;
@@ -92,8 +96,23 @@ void UserKey::Watch() const {
   }
 }
 
+void UserKey::Own(std::string_view id) const {
+  environment_.records->Put(OwnerKey(id), {.value = stored_});
+}
+
 std::string_view TypeNameOf(const Record* record) {
-  return record == nullptr ? "none" : record->value.starts_with(kStringType) ? "string" : "unknown";
+  static constexpr std::pair<char, std::string_view> kNames[] = {
+      {kStringType, "string"}, {kHashType, "hash"},      {kListType, "list"},
+      {kSetType, "set"},       {kSortedSetType, "zset"}, {kStreamType, "stream"}};
+  if (record == nullptr) {
+    return "none";
+  }
+  for (const auto& [type, name] : kNames) {
+    if (record->value.starts_with(type)) {
+      return name;
+    }
+  }
+  return "unknown";
 }
 
 StringPart PartBetween(int64_t first, int64_t last, int64_t size) {

@@ -21,8 +21,11 @@ class UserKey {
   explicit UserKey(const Call& call, size_t argument = 1)
       : UserKey(call.environment, call.database, call.arguments[argument]) {}
 
+  [[nodiscard]] const Environment& environment() const { return environment_; }
+
   // These return null if the key is absent. The pointer is valid until any key is used again.
   [[nodiscard]] const Record* Find(Lookup lookup) const;
+  absl::StatusOr<const Record*> FindOfType(char type, Lookup lookup) const;
   absl::StatusOr<const Record*> FindString(Lookup lookup) const;
 
   // Checks the name, and the size of a value without its type byte.
@@ -38,6 +41,8 @@ class UserKey {
   bool Persist(const Record& found) const;
   void Remove() const;
   void Watch() const;
+  // Makes this key the owner of a collection's pages.
+  void Own(std::string_view id) const;
 
  private:
   const Environment& environment_;

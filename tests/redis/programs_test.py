@@ -50,11 +50,12 @@ class ToolsTest(served.ServedTest):
         self.assertEqual(self.cli("-n", 1, stdin="MULTI\nINCR key:1\nEXEC\n").split(), ["OK", "QUEUED", "1"])
 
     def test_redis_benchmark_runs_without_a_warning(self):
+        others = ["LPUSH", "RPOP", "SADD", "HSET", "SPOP", "ZADD", "ZPOPMIN"]
+        tests = ",".join(["ping,set,get,incr,mset", *others])
         for depth in (1, 16):
-            output = self.output_of("redis-benchmark", "-p", self.port, "-t", "ping,set,get,incr,mset", "-n", 1600,
-                                    "-P", depth, "--csv")
+            output = self.output_of("redis-benchmark", "-p", self.port, "-t", tests, "-n", 1600, "-P", depth, "--csv")
             self.assertEqual([row[0] for row in csv.reader(output.splitlines())],
-                             ["test", "PING_INLINE", "PING_MBULK", "SET", "GET", "INCR", "MSET (10 keys)"])
+                             ["test", "PING_INLINE", "PING_MBULK", "SET", "GET", "INCR", *others, "MSET (10 keys)"])
 
     def test_redis_exporter_scrapes_without_an_error(self):
         self.cli("SET", "visits", 7)

@@ -39,6 +39,11 @@ cmsgpack.unpack('\193')
 return {struct.pack('!bdxh>fi3Lc2c0', 1, 0.1, -2, 1.5, -3, 2^63, 'abc', 'de'), struct.size('!2bic3')}
 return {struct.unpack('>i3 s H x f', '.\255\0\1ab\0\255\1.\65\0\0\0', 2)}
 struct.pack('z')
+redis.call('rpush', 'l', 1, 2) return {redis.call('lmpop', 1, 'l', 'left'), redis.call('lpop', 'none', 1)}
+return redis.call('hget', 'l', 'a')
+redis.setresp(3) redis.call('hset', 'h', 'a', 1) return redis.call('hgetall', 'h').map.a
+redis.setresp(3) redis.call('sadd', 's', 'a') return redis.call('smembers', 's').set.a
+redis.setresp(3) redis.call('zadd', 'z', 0.1, 'a', '-inf', 'b') return redis.call('zrange', 'z', 0, 1, 'withscores')
 """.strip().splitlines()
 COMMANDS = (
     *(("EVAL", script, "0") for script in (*SCRIPTS, "", "#!lua", "#!x\n", "#!lua  a=b\n", "\x1bLua")),

@@ -34,29 +34,47 @@ class SuiteTest(served.ServedTest):
         self.assertGreaterEqual(len(passed), passes_min)
         self.assertEqual(skipped.unused(name, listed), [])
 
-    def test_string(self):
+    def test_unit_string(self):
         self.run_unit("type/string", passes_min=70)  # one more exists only if INFO names jemalloc
 
-    def test_incr(self):
-        self.run_unit("type/incr", passes_min=21)
+    def test_unit_incr(self):
+        self.run_unit("type/incr", passes_min=23)
 
-    def test_keyspace(self):
-        self.run_unit("keyspace", passes_min=41)
+    def test_unit_hash(self):
+        self.run_unit("type/hash", passes_min=67)
 
-    def test_expire(self):
-        self.run_unit("expire", passes_min=57)
+    def test_unit_list(self):
+        self.run_unit("type/list", passes_min=123)
 
-    def test_multi(self):
-        self.run_unit("multi", passes_min=22)
+    def test_unit_set(self):
+        self.run_unit("type/set", passes_min=93)
 
-    def test_scan(self):
-        self.run_unit("scan", passes_min=5)
+    def test_unit_zset(self):
+        self.run_unit("type/zset", passes_min=260)
 
-    def test_protocol(self):
-        self.run_unit("protocol", passes_min=15)
+    def test_unit_stream(self):
+        self.run_unit("type/stream", passes_min=52)
 
-    def test_scripting(self):
+    def test_unit_consumer_groups(self):
+        self.run_unit("type/stream-cgroups", passes_min=36)
+
+    def test_unit_keyspace(self):
+        self.run_unit("keyspace", passes_min=52)
+
+    def test_unit_expire(self):
+        self.run_unit("expire", passes_min=58)
+
+    def test_unit_multi(self):
+        self.run_unit("multi", passes_min=25)
+
+    def test_unit_scan(self):
+        self.run_unit("scan", passes_min=16)
+
+    def test_unit_protocol(self):
+        self.run_unit("protocol", passes_min=18)
+
+    def test_unit_scripting(self):
         # The unit first runs its tests through FUNCTION, which Quorate lacks, under the same names.
         unit = outside.REDIS_SOURCE / "tests/unit/scripting.tcl"
         unit.write_text(unit.read_text().replace("foreach is_eval {0 1}", "foreach is_eval {1}"))
-        self.run_unit("scripting", passes_min=74)
+        self.run_unit("scripting", passes_min=82)

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <array>
 #include <chrono>
+#include <iterator>
 #include <utility>
 #include <vector>
 
@@ -87,9 +88,21 @@ NamedTexts ConfigParameters(const SessionCall& call) {
           {"timeout", "0"}};
 }
 
+// Redis's defaults for its encodings, which mean nothing here.
+NamedTexts EncodingParameters() {
+  return {{"hash-max-listpack-entries", "512"}, {"hash-max-listpack-value", "64"},
+          {"hash-max-ziplist-entries", "512"},  {"hash-max-ziplist-value", "64"},
+          {"list-compress-depth", "0"},         {"list-max-listpack-size", "-2"},
+          {"list-max-ziplist-size", "-2"},      {"set-max-intset-entries", "512"},
+          {"stream-node-max-bytes", "4096"},    {"stream-node-max-entries", "100"},
+          {"zset-max-listpack-entries", "128"}, {"zset-max-listpack-value", "64"},
+          {"zset-max-ziplist-entries", "128"},  {"zset-max-ziplist-value", "64"}};
+}
+
 absl::Status ConfigGet(const SessionCall& call) {
   constexpr size_t kPatternBytesMax = 256;
   NamedTexts found = ConfigParameters(call);
+  std::ranges::move(EncodingParameters(), std::back_inserter(found));
   std::erase_if(found, [&call](const auto& parameter) {
     return std::ranges::none_of(call.arguments.subspan(2), [&parameter](std::string_view pattern) {
       return pattern.size() <= kPatternBytesMax &&
@@ -135,7 +148,7 @@ void DescribeCommand(const redis::CommandSpec& spec, redis::ReplyWriter reply) {
       {"denyoom", plain && spec.access == internal::v1::REDIS_ACCESS_STORE},
       {"noscript", spec.Has(kNoScript)},
       {"no_auth", spec.Has(kBeforeAuth)},
-      {"movablekeys", spec.Has(kRunsScript)}};
+      {"movablekeys", spec.keys.count_at != 0 || spec.Has(kNamesStreams)}};
   std::erase_if(flags, [](const auto& flag) { return !flag.second; });
   reply.Array(10);
   reply.Bulk(spec.name);

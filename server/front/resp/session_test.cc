@@ -339,6 +339,11 @@ TEST_F(SessionTest, ToolsLearnTheBudgetOfACache) {
   EXPECT_EQ(Words("command getkeys mset a 1 b 2\n"), "*2 $1 a $1 b");
 }
 
+TEST_F(SessionTest, TheParametersOfEncodingsKeepTheirDefaults) {
+  EXPECT_EQ(Words("config set set-max-intset-entries 1\nconfig get set-max-*\n"),
+            "+OK *2 $22 set-max-intset-entries $3 512");
+}
+
 TEST_F(SessionTest, ServesWhatTheCommandTablePromises) {
   for (const redis::CommandSpec& spec : redis::CommandTable()) {
     session = Connect();

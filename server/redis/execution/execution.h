@@ -20,6 +20,7 @@ struct ExecutionParts {
   const DataStore* data = nullptr;
   ScriptRunnerFactory scripts{};  // if it is empty, scripts are off in all keyspaces
   CacheKeeper* caches = nullptr;  // needed if any keyspace is a cache
+  size_t memory_bytes_max = 0;    // of the node; 0: no limit
 };
 
 // One attempt at a request, at a node that has a replica of its partition.

@@ -6,12 +6,17 @@
 #include <utility>
 
 #include "common/random.h"
+#include "server/redis/execution/page_sweeper.h"
+#include "server/redis/execution/page_sweepers.h"
 #include "server/redis/execution/partition_executor.h"
 
 namespace quorate::redis {
 namespace {
 
 constexpr Duration kEvictTimeout = std::chrono::seconds(5);
+// A read that takes longer leaves the caller's thread, and then the quick readers.
+constexpr Duration kInlineReadTime = std::chrono::milliseconds(1);
+constexpr Duration kQuickReadTime = std::chrono::milliseconds(20);
 
 // Returns whether a command of the request is unknown, ends a MULTI or satisfies `test`.
 bool AnyCommand(const internal::v1::ExecuteRequest& request, bool (*test)(const CommandSpec&)) {
@@ -28,7 +33,8 @@ bool AnyCommand(const internal::v1::ExecuteRequest& request, bool (*test)(const 
 Executors::Executors(const Runtime& runtime, ExecutionParts parts, uint64_t seed)
     : parts_(std::move(parts)),
       loops_(runtime.redis.empty() ? std::vector{runtime.background} : runtime.redis),
-      seed_(seed) {}
+      seed_(seed),
+      sweepers_(std::make_unique<PageSweepers>(&parts_, this, loops_.front())) {}
 
 Executors::~Executors() = default;
 
@@ -93,6 +99,10 @@ bool Executors::TryRead(const ReplicaView& view, SnapshotRecords::Options option
                         Execution& execution) {
   using enum SnapshotRecords::Obstacle;
   SeededRandom random(++seed_);
+  if (!options.may_block || !options.may_read_much) {
+    options.quick_until =
+        parts_.clock->Now() + (options.may_block ? kQuickReadTime : kInlineReadTime);
+  }
   SnapshotRecords records(parts_, view, execution, options);
   auto response = records.Run(&random, /*scripts=*/nullptr);
   if (records.obstacle() == kDueKey) {
@@ -100,7 +110,7 @@ bool Executors::TryRead(const ReplicaView& view, SnapshotRecords::Options option
   } else if (records.obstacle() == kNone) {
     execution.done(std::move(response));
   }
-  return records.obstacle() != kSlowRead;
+  return records.obstacle() != kSlowRead && records.obstacle() != kSlowRun;
 }
 
 void Executors::Evict(GroupId group, std::vector<std::string> keys, bool only_with_ttl,
@@ -120,6 +130,11 @@ void Executors::Evict(GroupId group, std::vector<std::string> keys, bool only_wi
           .evicts = true,
           .evicts_only_with_ttl = only_with_ttl,
           .done = std::move(count)});
+}
+
+void Executors::AwaitSweep(GroupId group, Swept done) {
+  const auto sweeper = sweepers_->Find(group);
+  sweeper != nullptr ? sweeper->Walk(std::move(done)) : done(false);
 }
 
 void Executors::SubmitWithRoom(Execution execution) {
@@ -154,8 +169,9 @@ void Executors::Submit(Execution execution) {
     const MutexLock lock(&mutex_);
     std::unique_ptr<PartitionExecutor>& known = executors_[execution.group];
     if (known == nullptr) {
-      known = std::make_unique<PartitionExecutor>(
-          &parts_, loops_[executors_.size() % loops_.size()], execution.group, ++seed_);
+      known = std::make_unique<PartitionExecutor>(&parts_, sweepers_.get(),
+                                                  loops_[executors_.size() % loops_.size()],
+                                                  execution.group, ++seed_);
       if (is_stopped_) {
         known->Close();
       }
@@ -166,6 +182,7 @@ void Executors::Submit(Execution execution) {
 }
 
 void Executors::Stop() {
+  sweepers_->SetReplicas({});
   std::vector<PartitionExecutor*> all;
   {
     const MutexLock lock(&mutex_);

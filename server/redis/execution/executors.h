@@ -15,6 +15,7 @@
 
 namespace quorate::redis {
 
+class PageSweepers;
 class PartitionExecutor;
 
 // Serves the Redis keyspaces that have a replica on this node. A request that only reads runs on a
@@ -37,6 +38,9 @@ class Executors final : public RedisEvictor {
   void ReadAfter(const absl::StatusOr<ReadAnswer>& read, bool linearizable, Execution execution);
   void Evict(GroupId group, std::vector<std::string> keys, bool only_with_ttl,
              Callback<uint64_t> done) override;
+  void AwaitSweep(GroupId group, Swept done) override;
+  // They must be given each view of the cluster.
+  [[nodiscard]] PageSweepers* sweepers() { return sweepers_.get(); }
   // Fails all requests, now and later. Call it from outside the loops.
   void Stop();
 
@@ -54,6 +58,7 @@ class Executors final : public RedisEvictor {
   const ExecutionParts parts_;
   const std::vector<Executor*> loops_;
   std::atomic<uint64_t> seed_;
+  const std::unique_ptr<PageSweepers> sweepers_;
 
   Mutex mutex_;
   // They are never removed, and take a few kilobytes while this node does not lead.

@@ -13,6 +13,10 @@
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "proto/error_detail.h"
+#include "server/cache/redis_keys.h"
+#include "server/redis/collections/test_audit.h"
+#include "server/redis/execution/orphan_finder.h"
+#include "server/redis/execution/page_sweepers.h"
 #include "server/redis/execution/watch_table.h"
 #include "server/redis/stored_key.h"
 #include "server/replication/testing/test_cluster.h"
@@ -55,6 +59,15 @@ class SlowScripts final : public ScriptRunner {
   testing::NodeClock* const clock_;
 };
 
+// A millisecond passes with each reading.
+struct BusyClock final : Clock {
+  MonotonicTime Now() const override { return base->Now() + milliseconds(++readings); }
+  WallMicros WallNow() const override { return base->WallNow(); }
+
+  const Clock* base = nullptr;
+  mutable int readings = 0;
+};
+
 // Three replicas with an executor each. Node 1 leads at first.
 class ExecutorsTest : public ::testing::Test {
  protected:
@@ -74,13 +87,13 @@ class ExecutorsTest : public ::testing::Test {
     }
   }
 
-  std::unique_ptr<Executors> NewExecutors(uint64_t id) {
+  std::unique_ptr<Executors> NewExecutors(uint64_t id, const Clock* clock = nullptr) {
     testing::TestNode& node = cluster_.node(id);
     Runtime runtime;
     runtime.redis = {&loops_.emplace_back(&cluster_.scheduler)};
     return std::make_unique<Executors>(
         runtime,
-        ExecutionParts{.clock = &node.clock,
+        ExecutionParts{.clock = clock != nullptr ? clock : &node.clock,
                        .host = node.host.get(),
                        .data = node.data.get(),
                        .scripts = [&node] { return std::make_unique<SlowScripts>(&node.clock); }},
@@ -162,6 +175,7 @@ class ExecutorsTest : public ::testing::Test {
     (void)cluster_.node(1).clock.Now();
   }
 
+  BusyClock busy_clock_;
   testing::TestCluster cluster_;
   std::deque<ManualLoop> loops_;
   std::vector<std::unique_ptr<Executors>> executors_;
@@ -333,6 +347,17 @@ TEST_F(ExecutorsTest, RequestThatWaitsForTheDiskHoldsUpNoOther) {
   EXPECT_EQ(TextOf(read), ":100001\r\n");
 }
 
+TEST_F(ExecutorsTest, LongReadOfOneRecordLeavesItsCallersThread) {
+  Run(1, "SADD s a");
+  busy_clock_.base = &cluster_.node(1).clock;
+  executors_[0]->Stop();
+  executors_.push_back(std::exchange(executors_[0], NewExecutors(1, &busy_clock_)));
+  EXPECT_TRUE(Send(1, Reads({"SRANDMEMBER s -2"}))->answer);
+  const Sent read = Send(1, Reads({"SRANDMEMBER s -20000"}));
+  EXPECT_FALSE(read->answer);
+  EXPECT_THAT(TextOf(read), HasSubstr("*20000"));
+}
+
 TEST_F(ExecutorsTest, QuickRequestsPassSlowScripts) {
   std::vector<Sent> slow(4);
   for (Sent& each : slow) {
@@ -361,7 +386,7 @@ TEST_F(ExecutorsTest, ASlowScriptRunsAsSoonAsItsTurnComes) {
     const std::string runs = Run(1, "EVAL 40 0");
     EXPECT_EQ(Run(1, "INCR n"), runs);
   }
-  EXPECT_LT(cluster_.scheduler.Now() - begun, milliseconds(150)) << "it waited for a sweep";
+  EXPECT_LT(cluster_.scheduler.Now() - begun, milliseconds(150)) << "it waited for a tick";
 }
 
 TEST_F(ExecutorsTest, RequestsEndAtTheirDeadlinesAndAtAStop) {
@@ -393,6 +418,128 @@ TEST_F(ForgetfulExecutorsTest, OldIdIsUnknownOnlyForARetry) {
   EXPECT_EQ(refused->answered(), 0u);
   late.mutable_header()->mutable_request_id()->set_cluster_time_us(refused->cluster_time_us());
   EXPECT_EQ(Run(1, late), ":2\r\n");
+}
+
+// The executors also sweep. Each element of a list has a page of its own.
+class PageSweepTest : public ExecutorsTest {
+ protected:
+  PageSweepTest() : ExecutorsTest({.quiet_after = seconds(2)}) {
+    for (uint64_t id = 1; id <= 3; ++id) {
+      executors_[id - 1]->sweepers()->SetReplicas({cluster_.SpecOf(id)});
+    }
+  }
+
+  void Fill(const std::string& key, int elements = 3) {
+    ExecuteRequest request = Writes({"RPUSH " + key});
+    for (int i = 0; i < elements; ++i) {
+      request.mutable_commands(0)->add_arguments(std::string(1000, 'x'));
+    }
+    EXPECT_EQ(Run(1, request), ":" + std::to_string(elements) + "\r\n");
+  }
+  Auditor::Stored StoredAt(uint64_t node) {
+    const DataStore& data = *cluster_.node(node).data;
+    const auto all = data.ReadPage(data.Snapshot(), ReplicaId(100 + node), all_);
+    Auditor::Stored stored;
+    for (const DataPage::Entry& entry : all->entries) {
+      stored[entry.key] = {entry.stored.value, entry.stored.expiry_us};
+    }
+    return stored;
+  }
+  size_t OrphansAfter(Duration time, uint64_t node = 1) {
+    cluster_.scheduler.RunFor(time);
+    const Audit audit = AuditCollections(StoredAt(node));
+    EXPECT_THAT(audit.faults, ::testing::IsEmpty());
+    return audit.orphans;
+  }
+
+  const DataPageRequest all_{.limit = UINT64_MAX, .bytes_max = SIZE_MAX};
+};
+
+TEST_F(PageSweepTest, BeginsRightAfterADelete) {
+  Fill("kept");
+  Run(1, "MOVE kept 1");
+  for (const char* line :
+       {"DEL a", "FLUSHDB", "EXPIRE a 0", "SET a 1 XX", "SUNIONSTORE a s", "RENAME s a"}) {
+    Run(1, Writes({"DEL a", "SADD s m"}));
+    Fill("a");
+    Run(1, line);
+    EXPECT_EQ(OrphansAfter(milliseconds(20)), 0u) << line;
+  }
+}
+
+TEST_F(PageSweepTest, WalkFindsTheRestAndThenLetsTheGroupRest) {
+  for (size_t i = 0; i < OrphanFinder::kWalkedOwnersMax + 100; ++i) {
+    Fill(std::to_string(i), 2);
+  }
+  for (int i = 10; i < 60; ++i) {
+    Run(1, "SET " + std::to_string(i) + " x");
+  }
+  Run(1, "EXPIRE 3 10");
+  EXPECT_EQ(OrphansAfter(seconds(20)), 0u);
+  EXPECT_FALSE(StoredAt(1).contains(StoredKey(0, "3")));
+  const uint64_t sent = cluster_.MessagesSent();
+  cluster_.scheduler.RunFor(seconds(10));
+  EXPECT_EQ(cluster_.MessagesSent(), sent);
+}
+
+TEST_F(PageSweepTest, NextLeaderFinishesWithoutARequest) {
+  Fill("a", 3 * OrphanFinder::kBatchKeysMax);
+  const std::string first = StoredAt(1).lower_bound(std::string(1, kPageKind))->first;
+  cluster_.on_message = [this, first](const auto& /*message*/) {
+    if (!cluster_.node(1).data->Get(ReplicaId(101), first)->has_value()) {
+      cluster_.Isolate(1);
+    }
+  };
+  Run(1, "DEL a");
+  EXPECT_GT(OrphansAfter(milliseconds(20)), OrphanFinder::kBatchKeysMax);
+  cluster_.on_message = nullptr;
+  EXPECT_EQ(OrphansAfter(seconds(5), 2), 0u);
+  EXPECT_TRUE(StoredAt(2).empty());
+}
+
+TEST_F(PageSweepTest, ExecutorSparesLivePages) {
+  Fill("a");
+  std::vector<std::string> keys;
+  for (const auto& [key, record] : StoredAt(1)) {
+    keys.insert(keys.begin(), key);
+  }
+  Send(1, Writes({"RENAME a b"}));
+  executors_[0]->Evict(kRedisGroup, keys, /*only_with_ttl=*/false, [](const auto& /*count*/) {});
+  EXPECT_EQ(OrphansAfter(seconds(2)), 0u);
+  EXPECT_EQ(StoredAt(1).size(), keys.size());
+}
+
+TEST_F(PageSweepTest, WaitsForTheEndOfALoadAndOfAFence) {
+  ReplicaSpec spec = cluster_.SpecOf(1);
+  spec.needs_load = true;
+  executors_[0]->sweepers()->SetReplicas({spec});
+  Fill("a");
+  Run(1, "DEL a");
+  EXPECT_GT(OrphansAfter(seconds(3)), 0u);
+  internal::v1::Command copy;
+  copy.mutable_copy()->set_kind(internal::v1::CopyCommand::KIND_FENCE);
+  ASSERT_TRUE(cluster_.Await(cluster_.Write(1, copy)).ok());
+  executors_[0]->sweepers()->SetReplicas({cluster_.SpecOf(1)});
+  const uint64_t before = LastIndex();
+  EXPECT_GT(OrphansAfter(seconds(3)), 0u);
+  EXPECT_EQ(LastIndex(), before);
+  copy.mutable_copy()->set_kind(internal::v1::CopyCommand::KIND_LIFT);
+  copy.mutable_copy()->set_round(1);
+  cluster_.Write(1, copy);
+  EXPECT_EQ(OrphansAfter(seconds(3)), 0u);
+}
+
+TEST_F(PageSweepTest, CacheSeesOnlyHeadersAndCanAwaitTheSweep) {
+  Fill("a", 2000);
+  const auto page = ReadRedisKeys(*cluster_.node(1).data, ReplicaId(101), all_);
+  ASSERT_EQ(page->entries.size(), 1u);
+  EXPECT_NEAR(static_cast<double>(page->entries[0].stored.value_bytes), 2e6, 1e5);
+  Run(1, "SET a 1");
+  size_t left = 0;
+  executors_[0]->AwaitSweep(kRedisGroup,
+                            [&](bool /*has_succeeded*/) { left = StoredAt(1).size(); });
+  cluster_.scheduler.RunFor(milliseconds(50));
+  EXPECT_EQ(left, 1u);
 }
 
 TEST(WatchTableTest, KeepsOnlyTheKeysThatWereWatchedLately) {

@@ -39,7 +39,8 @@ struct Overlay {
     uint64_t id = 0;
     uint64_t alive_until_us = 0;  // as in EffectsCommand
     size_t bytes = 0;
-    size_t value_bytes = 0;
+    size_t string_bytes = 0;
+    size_t collection_bytes = 0;
     bool adds_data = false;
   };
 

@@ -4,7 +4,10 @@
 #include <chrono>
 #include <map>
 
+#include "common/routing_key.h"
 #include "fmt/format.h"
+#include "server/redis/execution/orphan_finder.h"
+#include "server/redis/stored_key.h"
 #include "server/replication/applying/rewrites.h"
 #include "server/replication/expiry_time.h"
 
@@ -14,6 +17,8 @@ namespace {
 // Replies are stored for retries, so a request of many large ones is split.
 constexpr size_t kWriteResponseBytes = size_t{32} << 10;
 constexpr size_t kScannedWriteBytes = 256;
+// A pop rewrites several pages, and a full disk must still let a queue drain.
+constexpr size_t kRewrittenPageBytesMax = size_t{64} << 10;
 
 }  // namespace
 
@@ -27,8 +32,12 @@ bool OverlayRecords::EndCommand(internal::v1::ExecuteResponse* response) {
   while (!writes_.empty()) {
     auto write = writes_.extract(writes_.begin());
     if (const std::optional<Record>& record = write.mapped().record) {
-      overlay_->next.value_bytes += record->value.size();
-      overlay_->next.adds_data |= may_store_ || overlay_->next.value_bytes > kSmallRewriteBytes;
+      Overlay::NextEntry& next = overlay_->next;
+      const bool is_string =
+          write.key().starts_with(kUserKeyKind) && record->value.starts_with(kStringType);
+      (is_string ? next.string_bytes : next.collection_bytes) += record->value.size();
+      next.adds_data |= may_store_ || next.string_bytes > kSmallRewriteBytes ||
+                        next.collection_bytes > kRewrittenPageBytesMax;
     }
     overlay_->Add(std::move(write.key()), std::move(write.mapped()));
   }
@@ -65,6 +74,7 @@ const Record* OverlayRecords::FindAlive(std::string_view key) {
     record = FindStored(key);
   } else if (const std::optional<Record>& written = pending->record) {
     record = &*written;
+    NoteValue(key, record->value);
   }
   CountRead(pending == nullptr ? 0 : pending->BytesWith(key));
   if (record == nullptr || !status().ok() || Expires(key, record->due_us)) {
@@ -90,6 +100,7 @@ RecordPage OverlayRecords::Scan(std::string_view begin, std::string_view end, si
     for (auto it = layer->lower_bound(begin); it != layer->end() && it->first < before; ++it) {
       pending_read_bytes_ += kScannedWriteBytes;
       if (const std::optional<Record>& record = it->second.record) {
+        NoteValue(it->first, record->value);
         merged[it->first] = {record->value.substr(0, 1), record->due_us};
       } else {
         merged.erase(it->first);
@@ -117,10 +128,26 @@ void OverlayRecords::CountRead(size_t pending_bytes) {
   }
 }
 
+void OverlayRecords::NoteValue(std::string_view key, std::string_view value) {
+  const std::string_view id = key.starts_with(kUserKeyKind) ? CollectionIdOf(value) : "";
+  if (!id.empty() && ids_.size() + dropped_.size() < OrphanFinder::kSuspectsMax) {
+    ids_[RoutingHash(key)] = id;
+  }
+}
+
+void OverlayRecords::NoteReplaced(std::string_view key, std::string_view value) {
+  const auto known = ids_.empty() ? ids_.end() : ids_.find(RoutingHash(key));
+  if (known != ids_.end() && known->second != CollectionIdOf(value)) {
+    dropped_.push_back(std::move(known->second));
+    ids_.erase(known);
+  }
+}
+
 void OverlayRecords::Write(std::string_view key, std::optional<Record> record) {
   if (!status().ok()) {
     return;
   }
+  NoteReplaced(key, record ? record->value : std::string_view());
   const auto [place, is_new] = writes_.try_emplace(std::string(key));
   written_bytes_ -= is_new ? 0 : place->second.BytesWith(key);
   place->second = {.record = std::move(record),

@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "absl/container/flat_hash_map.h"
 #include "server/redis/execution/overlay.h"
 #include "server/redis/execution/snapshot_records.h"
 
@@ -36,19 +37,28 @@ class OverlayRecords final : public SnapshotRecords {
   void Watch(std::string_view key) override;
   [[nodiscard]] bool IsUnchanged(const internal::v1::WatchedKey& watched) const override;
 
+  // Returns the ids of the collections with pages whose headers were read, and then replaced.
+  [[nodiscard]] std::vector<std::string> TakeDropped() { return std::move(dropped_); }
+
  private:
   const Record* FindAlive(std::string_view key) override;
   uint64_t BeginCommand() override;
   bool EndCommand(internal::v1::ExecuteResponse* response) override;
+  void NoteValue(std::string_view key, std::string_view value) override;
 
   [[nodiscard]] const PendingWrite* FindPending(std::string_view key) const;
   // Returns whether a record is due, and makes sure that it then stays away.
   [[nodiscard]] bool Expires(std::string_view key, uint64_t due_us);
   void Write(std::string_view key, std::optional<Record> record);
+  void NoteReplaced(std::string_view key, std::string_view value);
   void CountRead(size_t pending_bytes);
 
   Overlay* const overlay_;
   const bool may_store_;
+  // The collection ids in the headers that were read, by the hash of their key. They are only
+  // hints.
+  absl::flat_hash_map<uint64_t, std::string> ids_;
+  std::vector<std::string> dropped_;
   // The rest concerns the current command.
   PendingWrites writes_;
   size_t written_bytes_ = 0;

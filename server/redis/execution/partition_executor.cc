@@ -9,6 +9,8 @@
 #include "common/burst.h"
 #include "proto/error_detail.h"
 #include "server/redis/execution/overlay_records.h"
+#include "server/redis/execution/page_sweeper.h"
+#include "server/redis/execution/page_sweepers.h"
 #include "server/redis/stored_key.h"
 #include "server/replication/applying/evicted_times.h"
 #include "server/storage/data_store.h"
@@ -31,7 +33,7 @@ constexpr int kMissesBeforeBlocking = 2;
 constexpr size_t kPrefetchedBytesMax = size_t{16} << 20;
 constexpr Duration kHostTimeout = std::chrono::seconds(5);
 constexpr Duration kOneByOneTime = std::chrono::seconds(1);
-constexpr Duration kSweepInterval = std::chrono::milliseconds(200);
+constexpr Duration kTickInterval = std::chrono::milliseconds(200);
 
 absl::Status ExecutorStopping() {
   return MakeError(kv::v1::REASON_SHUTTING_DOWN, kv::v1::OUTCOME_NOT_DONE, "the node is stopping");
@@ -48,7 +50,7 @@ absl::Status TooManySlowScripts() {
   detail.set_outcome(kv::v1::OUTCOME_NOT_DONE);
   detail.set_retry_delay_ms(
       static_cast<uint32_t>(2 * kSlowTimeLeftMin / std::chrono::milliseconds(1)));
-  return MakeError(detail, "this command is slow, and too many slow scripts are ahead of it");
+  return MakeError(detail, "this command is slow, and too many slow ones are ahead of it");
 }
 
 // Returns a time for new request ids, which is later than those of all evicted ones.
@@ -182,10 +184,10 @@ MonotonicTime PartitionExecutor::QuickUntil(const Queued& queued, MonotonicTime 
 
 void PartitionExecutor::BeginChain() {
   const MonotonicTime now = parts_.clock->Now();
-  sweeps_.StartAt(loop_, now + kSweepInterval, [this]() -> PeriodicTask::NextRun {
+  ticks_.StartAt(loop_, now + kTickInterval, [this]() -> PeriodicTask::NextRun {
     bool goes_on = false;
-    gate_.Run([&] { goes_on = Sweep(); });
-    return goes_on ? std::optional(parts_.clock->Now() + kSweepInterval) : std::nullopt;
+    gate_.Run([&] { goes_on = Tick(); });
+    return goes_on ? std::optional(parts_.clock->Now() + kTickInterval) : std::nullopt;
   });
   term_ = parts_.host->LedTerm(group_);
   awaits_host_ = true;
@@ -306,7 +308,18 @@ void PartitionExecutor::RunOne(Queued queued, Draft* draft) {
   } else if (!response.ok()) {
     execution.done(response.status());
   } else {
+    SweepAfter(records.TakeDropped(), &execution);
     Hold(std::move(execution), *std::move(response), overlay_.next.bytes > written_before, draft);
+  }
+}
+
+void PartitionExecutor::SweepAfter(std::vector<std::string> ids, Execution* execution) const {
+  if (const auto sweeper = ids.empty() ? nullptr : sweepers_->Find(group_)) {
+    execution->done = [sweeper, ids = std::move(ids), done = std::move(execution->done)](
+                          absl::StatusOr<internal::v1::ExecuteResponse> response) mutable {
+      sweeper->Suspect(std::move(ids));
+      done(std::move(response));
+    };
   }
 }
 
@@ -361,7 +374,9 @@ void PartitionExecutor::Propose(Draft draft) {
 }
 
 void PartitionExecutor::Prefetch(Queued queued, ReplicaId replica, std::string missed_key) {
-  ++queued.misses;
+  constexpr int kPageMissesMax = 12;
+  const bool is_page = missed_key.starts_with(kPageKind) && queued.page_misses < kPageMissesMax;
+  ++(is_page ? queued.page_misses : queued.misses);
   parts_.host->PostRead(
       group_, /*slow=*/false,
       [this, replica, queued = std::move(queued), missed_key = std::move(missed_key)]() mutable {
@@ -390,7 +405,7 @@ void PartitionExecutor::FailQueued(const absl::Status& why) {
   }
 }
 
-bool PartitionExecutor::Sweep() {
+bool PartitionExecutor::Tick() {
   const MonotonicTime now = parts_.clock->Now();
   chain_.FailOverdue(now);
   for (Queued& queued : std::exchange(queue_, {})) {

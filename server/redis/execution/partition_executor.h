@@ -17,6 +17,8 @@
 
 namespace quorate::redis {
 
+class PageSweepers;
+
 // Runs the requests for one partition at its leader, one at a time and ahead of the log, and
 // proposes what they change. docs/internals/redis.md has the rules. It never runs a request again
 // after a failure: the client's node does that.
@@ -24,9 +26,10 @@ namespace quorate::redis {
 // Executors owns it, and closes it before the node's loops stop. Any thread may call it.
 class PartitionExecutor {
  public:
-  // `parts` and `loop` must outlive it.
-  PartitionExecutor(const ExecutionParts* parts, Executor* loop, GroupId group, uint64_t seed)
-      : parts_(*parts), loop_(loop), group_(group), random_(seed) {}
+  // The pointers must outlive it.
+  PartitionExecutor(const ExecutionParts* parts, const PageSweepers* sweepers, Executor* loop,
+                    GroupId group, uint64_t seed)
+      : parts_(*parts), sweepers_(sweepers), loop_(loop), group_(group), random_(seed) {}
 
   // Admission control limits how many requests wait here.
   void Submit(Execution execution);
@@ -36,7 +39,8 @@ class PartitionExecutor {
  private:
   struct Queued {
     Execution execution;
-    int misses = 0;  // how often it was set aside for the disk
+    int misses = 0;       // how often it was set aside for the disk
+    int page_misses = 0;  // these come on top, since each page leads only to the next
     bool is_slow = false;
   };
   // One batch while its requests run.
@@ -55,15 +59,18 @@ class PartitionExecutor {
   void Confirm();
   void RunBatch(const ReplicaView& view);
   void RunOne(Queued queued, Draft* draft);
+  // Has these collections swept once the request has been applied.
+  void SweepAfter(std::vector<std::string> ids, Execution* execution) const;
   static void Hold(Execution execution, internal::v1::ExecuteResponse response, bool has_written,
                    Draft* draft);
   void Propose(Draft draft);
   void Prefetch(Queued queued, ReplicaId replica, std::string missed_key);
   void FailQueued(const absl::Status& why);
   // Enforces deadlines, and frees the memory of a former leader. Returns whether to go on.
-  bool Sweep();
+  bool Tick();
 
   const ExecutionParts& parts_;
+  const PageSweepers* const sweepers_;
   Executor* const loop_;
   const GroupId group_;
 
@@ -93,7 +100,7 @@ class PartitionExecutor {
   int undone_ = 0;                  // requests that turned out slow since then
   PeriodicTask slow_turn_;
   std::unique_ptr<ScriptRunner> scripts_;  // null until it is needed
-  PeriodicTask sweeps_;
+  PeriodicTask ticks_;
 };
 
 }  // namespace quorate::redis

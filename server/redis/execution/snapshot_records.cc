@@ -1,5 +1,6 @@
 #include "server/redis/execution/snapshot_records.h"
 
+#include <algorithm>
 #include <chrono>
 #include <optional>
 #include <utility>
@@ -33,6 +34,10 @@ absl::StatusOr<internal::v1::ExecuteResponse> SnapshotRecords::Run(Random* rando
                           .access = request.access(),
                           .refusal = request.refusal(),
                           .scripts = scripts};
+  if (parts_.memory_bytes_max != 0) {
+    // The executor and a few readers may each hold this much at once.
+    environment.held_bytes_max = std::min(kHeldBytesMax, parts_.memory_bytes_max / 8);
+  }
   internal::v1::ExecuteResponse response;
   ReplyWriter reply(response.mutable_replies(), request.resp3());
   std::string cursor = request.cursor();
@@ -43,6 +48,7 @@ absl::StatusOr<internal::v1::ExecuteResponse> SnapshotRecords::Run(Random* rando
     }
     const size_t replied = reply.size();
     read_bytes_ = 0;
+    checks_ = 0;
     environment.now_us = now_us_ = BeginCommand();
     environment.wall_us = parts_.clock->WallNow();
     execution_.evicts ? Evict(command, reply) : RunCommand(environment, command, reply, &cursor);
@@ -118,6 +124,7 @@ const Record* SnapshotRecords::FindStored(std::string_view key) {
   } else if (std::optional<StoredValue>& stored = *read) {
     found_ = {.value = std::move(stored->value), .due_us = stored->expiry_us};
     read_bytes_ += found_.value.size();
+    NoteValue(key, found_.value);
     return &found_;
   }
   return nullptr;
@@ -144,17 +151,38 @@ RecordPage SnapshotRecords::ScanStored(std::string_view begin, std::string_view 
   read_bytes_ += read->through.empty() ? kRecordReadBytes : kScanPageBytes;
   for (auto& [key, stored] : read->entries) {
     read_bytes_ += kRecordReadBytes + stored.value.size();
+    NoteValue(key, stored.value);
     page.entries.push_back({std::move(key), {stored.value.substr(0, 1), stored.expiry_us}});
   }
   return page;
 }
 
+bool SnapshotRecords::MayEvict(std::string_view key) {
+  const Record* const record = FindAlive(key);
+  const bool needs_ttl = execution_.evicts_only_with_ttl || !key.starts_with(kUserKeyKind);
+  return record != nullptr && (record->due_us != 0 || !needs_ttl);
+}
+
+bool SnapshotRecords::HasLostHeader(std::string_view id) {
+  const Record* const owner = FindAlive(OwnerKey(id));
+  if (owner == nullptr) {
+    return false;
+  }
+  const Record* const header = FindAlive(std::string(owner->value));
+  return header == nullptr || CollectionIdOf(header->value) != id;
+}
+
 void SnapshotRecords::Evict(const internal::v1::RedisCommand& keys, ReplyWriter& reply) {
   int64_t evicted = 0;
-  for (const std::string& key : keys.arguments()) {
-    const Record* const record = FindAlive(key);
-    const bool needs_ttl = execution_.evicts_only_with_ttl || !key.starts_with(kUserKeyKind);
-    if (record != nullptr && (record->due_us != 0 || !needs_ttl)) {
+  std::string_view id;
+  bool is_orphan = false;
+  for (const std::string_view key : keys.arguments()) {
+    const bool is_swept = key.starts_with(kPageKind) || key.starts_with(kOwnerKind);
+    if (is_swept && key.substr(1, kCollectionIdBytes) != id) {
+      id = key.substr(1, kCollectionIdBytes);
+      is_orphan = HasLostHeader(id);
+    }
+    if (is_swept ? is_orphan : MayEvict(key)) {
       Remove(key);
       ++evicted;
     }

@@ -60,6 +60,8 @@ class SnapshotRecords : public Records {
   [[nodiscard]] virtual uint64_t BeginCommand() { return view_.now_us; }
   // Takes a command that has succeeded. Returns whether there is room for another.
   [[nodiscard]] virtual bool EndCommand(internal::v1::ExecuteResponse* response);
+  // Sees each value that is read from the store.
+  virtual void NoteValue(std::string_view /*key*/, std::string_view /*value*/) {}
 
   // These include the records that are due.
   [[nodiscard]] const Record* FindStored(std::string_view key);
@@ -73,6 +75,8 @@ class SnapshotRecords : public Records {
 
  private:
   void Evict(const internal::v1::RedisCommand& keys, ReplyWriter& reply);
+  [[nodiscard]] bool MayEvict(std::string_view key);
+  [[nodiscard]] bool HasLostHeader(std::string_view id);
   void Meet(Obstacle obstacle);
   // Returns whether the command may go on reading.
   [[nodiscard]] bool IsWanted();

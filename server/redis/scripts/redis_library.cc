@@ -6,6 +6,7 @@
 #include "server/redis/arguments.h"
 #include "server/redis/scripts/conversion.h"
 #include "server/redis/scripts/libraries.h"
+#include "server/redis/streams/stream_read.h"
 #include "server/runtime/log.h"
 
 namespace quorate::redis::scripts {
@@ -39,6 +40,10 @@ class CountedRecords final : public Records {
     RecordPage page = records_.Scan(begin, end, limit);
     Count(10 + page.entries.size() / 2, 0);
     return page;
+  }
+  void CheckCaller() override {
+    records_.CheckCaller();
+    Count(0, 0);
   }
   void Watch(std::string_view key) override { records_.Watch(key); }
   bool IsUnchanged(const internal::v1::WatchedKey& watched) const override {
@@ -128,6 +133,8 @@ void RunInScript(ScriptRun& run, Arguments arguments, ReplyWriter& reply) {
     reply.Error("ERR This Redis command is not allowed from script");
   } else if (run.read_only && spec.access != internal::v1::REDIS_ACCESS_READ) {
     reply.Error("ERR Write commands are not allowed from read-only scripts.");
+  } else if (const absl::Status read = CheckStreamReadInScript(spec, arguments); !read.ok()) {
+    reply.Error(read);
   } else {
     RunCounted(run, spec, arguments, reply);
   }

@@ -28,6 +28,14 @@ constexpr uint64_t kLaggingLogFactor = 4;
 // A larger conditional touch counts as a put, because a few of them would use up a small reserve.
 constexpr size_t kRenewedBytesMax = size_t{64} << 10;
 
+size_t ValueBytesOf(const internal::v1::EffectsCommand& effects) {
+  size_t bytes = 0;
+  for (const internal::v1::EffectsCommand::Record& record : effects.records()) {
+    bytes += record.value().size();
+  }
+  return bytes;
+}
+
 // Rewrites must leave room for deletes, and most of them also for the renewal of small locks.
 std::pair<Use, DiskNeed> ClassifyWrite(const WriteRequest& write, const ReplicaSpec& spec) {
   const internal::v1::Command& command = write.command();
@@ -41,7 +49,7 @@ std::pair<Use, DiskNeed> ClassifyWrite(const WriteRequest& write, const ReplicaS
   if (!stores && !touches && rewritten == 0) {
     return {Use::kDeletion, need};
   }
-  if (rewritten <= kSmallRewriteBytes && (renews || !touches)) {
+  if (rewritten + ValueBytesOf(command.effects()) <= kSmallRewriteBytes && (renews || !touches)) {
     if (!stores) {
       need.touches = TouchRoom::kRenewalsOnly;
       return {Use::kRenewal, need};

@@ -145,7 +145,13 @@ TEST_F(RedisNodesTest, FullDisksRefuseNewDataButAllowReadsAndDeletes) {
   const Connection connection = Connect(Follower());
   const std::string value(1000, 'v');
   EXPECT_EQ(Call(connection, fmt::format("MSET k0 {0} k1 {0}", value)), "+OK");
+  for (int i = 1; i <= 10; ++i) {
+    EXPECT_EQ(Call(connection, fmt::format("ZADD jobs {0} {0:0>200}", i)), ":1");
+  }
   leave_free(3 << 20);
+  for (int i = 1; i <= 10; ++i) {
+    EXPECT_EQ(Call(connection, "ZREMRANGEBYRANK jobs 0 0"), ":1") << "a queue must drain";
+  }
   EXPECT_THAT(Call(connection, "SET more " + value), ::testing::StartsWith("-OOM"));
   EXPECT_EQ(Call(connection, "EXISTS more"), ":0");
   // Each command of a pipeline is judged alone.
