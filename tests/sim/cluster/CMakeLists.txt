@@ -42,7 +42,7 @@ quorate_test(sim_pressure_test
 
 quorate_test(sim_redis_test
   LABELS sim-fast
-  SOURCES redis_test.cc ${QUORATE_SIM_MAIN}
+  SOURCES redis_collections_test.cc redis_test.cc ${QUORATE_SIM_MAIN}
   DEPENDS quorate_kvctl quorate_sim_workloads)
 
 quorate_test(sim_cache_test

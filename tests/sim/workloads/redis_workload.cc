@@ -282,6 +282,9 @@ std::vector<Operation> DrawRedis(const WorkloadMix& mix, SeededRandom random) {
 }
 
 absl::Status PrepareRedis(const WorkloadContext& context, kvctl::ClusterLink& link) {
+  if (context.cluster->NewestView()->keyspace(kRedisKeyspace) != nullptr) {
+    return absl::OkStatus();  // two workloads share it
+  }
   client::Policy policy;
   policy.routing = client::Routing::kRedis;
   policy.scripts = client::ScriptUse::kOn;

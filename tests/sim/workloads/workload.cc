@@ -10,6 +10,7 @@
 #include "tests/sim/workloads/bank_workload.h"
 #include "tests/sim/workloads/cache_workload.h"
 #include "tests/sim/workloads/churn_workload.h"
+#include "tests/sim/workloads/collections_workload.h"
 #include "tests/sim/workloads/counter_workload.h"
 #include "tests/sim/workloads/expiry_workload.h"
 #include "tests/sim/workloads/freshness_workload.h"
@@ -259,7 +260,7 @@ std::vector<WorkloadKind> OperatorKinds() {
            .share = 0.08,
            .brings = {"register", "quorum"},
            .knobs = {{"nodes", 5}, {"late_nodes", 1}},
-           .excludes = {"ring", "operator", "repartition", "keyspaces"}},
+           .excludes = {"ring", "operator", "repartition", "keyspaces", "collections"}},
           // A move by hand pins its partition, and the ring's bounds hold only without pins.
           {.name = "ring",
            .gap = milliseconds(500),
@@ -268,7 +269,7 @@ std::vector<WorkloadKind> OperatorKinds() {
            .share = 0.08,
            .brings = {"register", "quorum"},
            .knobs = {{"nodes", 6}, {"late_nodes", 2}, {"dead_node", 0}},
-           .excludes = {"operator"}},
+           .excludes = {"operator", "collections"}},
           {"operator", std::chrono::seconds(2), DrawMoves, MakeWorkload<MoveWorkload>},
           {.name = "repartition",
            .gap = std::chrono::seconds(4),
@@ -284,7 +285,15 @@ std::vector<WorkloadKind> OperatorKinds() {
            .share = 0.5,
            .knobs = {{"dead_node", 0}},
            .transacts = true,
-           .prepare = PrepareKeyspaces}};
+           .prepare = PrepareKeyspaces},
+          {.name = "collections",
+           .gap = milliseconds(150),
+           .draw = DrawCollections,
+           .make = MakeWorkload<CollectionsWorkload>,
+           .share = 0.4,
+           .brings = {"operator"},
+           .transacts = true,
+           .prepare = PrepareRedis}};
 }
 
 // These are in no mixture: each fills the nodes' queues or disks, and judges what that does.
