@@ -41,16 +41,16 @@ class SuiteTest(served.ServedTest):
         self.run_unit("type/incr", passes_min=23)
 
     def test_unit_hash(self):
-        self.run_unit("type/hash", passes_min=67)
+        self.run_unit("type/hash", passes_min=70)
 
     def test_unit_list(self):
         self.run_unit("type/list", passes_min=123)
 
     def test_unit_set(self):
-        self.run_unit("type/set", passes_min=93)
+        self.run_unit("type/set", passes_min=95)
 
     def test_unit_zset(self):
-        self.run_unit("type/zset", passes_min=260)
+        self.run_unit("type/zset", passes_min=262)
 
     def test_unit_stream(self):
         self.run_unit("type/stream", passes_min=52)
