@@ -26,7 +26,7 @@ namespace quorate {
 struct NewValue {
   Version version{};
   std::string_view value{};
-  // RoutingHash(RoutingKey(key, rule)), see common/routing_key.h.
+  // HashOfKey(key, rule), see common/routing_key.h.
   uint64_t key_hash = 0;
   uint64_t expiry_us = 0;
   bool deleted = false;  // ValueRecord::deleted

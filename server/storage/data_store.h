@@ -104,6 +104,12 @@ struct DataPage {
     std::string key{};
     StoredValue stored{};  // value empty with keys_only
   };
+
+  // Returns where the next page in ascending order begins, or nothing after the last.
+  [[nodiscard]] std::string NextKey() const {
+    return more ? (through.empty() ? entries.back().key : through) + '\0' : "";
+  }
+
   std::vector<Entry> entries;
   // There may be more keys within the bounds.
   bool more = false;

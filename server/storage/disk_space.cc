@@ -11,6 +11,8 @@
 #include "fmt/format.h"
 #include "server/runtime/log.h"
 #include "server/runtime/volume.h"
+#include "server/storage/first_levels.h"
+#include "server/storage/gap_partitioner.h"
 #include "server/storage/rocks.h"
 #include "server/storage/rocks_metrics.h"
 
@@ -28,7 +30,6 @@ constexpr int64_t kWatchdogUnitsMin = 1;
 constexpr int64_t kWatchdogUnitsMax = 6;
 // Blob files may hold this many write buffers of truncated entries.
 constexpr uint64_t kBlobGarbageBuffers = 32;
-constexpr int kShrinkStepsMax = 256;
 constexpr Duration kSnapshotRetryInterval = std::chrono::minutes(10);
 // A replica lacks room once snapshots were refused for this long, without a gap of half that.
 constexpr Duration kRefusalsLastFrom = std::chrono::seconds(10);
@@ -85,36 +86,6 @@ uint64_t BytesBeingCompacted(rocksdb::DB* db) {
     bytes += file.being_compacted ? file.size : 0;
   }
   return bytes;
-}
-
-// Returns the most that a compaction out of level 0 reads.
-uint64_t BytesInFirstLevels(rocksdb::DB* db) {
-  rocksdb::ColumnFamilyMetaData files;
-  db->GetColumnFamilyMetaData(&files);
-  return files.levels.at(0).size + files.levels.at(1).size;
-}
-
-// CompactRange reads levels 0 and 1 all at once, which may not fit. So this moves their files down
-// one at a time, for as long as RocksDB has room for each.
-void ShrinkFirstLevels(rocksdb::DB* db, uint64_t unit, const std::atomic<bool>& stopped) {
-  rocksdb::CompactionOptions options;
-  options.compression = rocksdb::kDisableCompressionOption;  // as the store is configured
-  options.output_file_size_limit = db->GetOptions().target_file_size_base;
-  bool has_moved = true;
-  for (int step = 0; step < kShrinkStepsMax && has_moved && !stopped; ++step) {
-    rocksdb::ColumnFamilyMetaData store;
-    db->GetColumnFamilyMetaData(&store);
-    if (store.levels[0].size + store.levels[1].size <= 3 * unit) {
-      return;
-    }
-    has_moved = store.levels[1].size > 2 * unit &&
-                std::ranges::any_of(store.levels[1].files, [&](const auto& file) {
-                  return db->CompactFiles(options, {file.name}, 2).ok();
-                });
-    const auto& newest_first = store.levels[0].files;
-    has_moved = has_moved || (!newest_first.empty() &&
-                              db->CompactFiles(options, {newest_first.back().name}, 1).ok());
-  }
 }
 
 // Returns keys that divide the range into pieces of about this size, and then `end`. RocksDB's own
@@ -206,6 +177,7 @@ void DiskSpace::Configure(Store store, rocksdb::Options* options) {
     ScaleOptions(static_cast<uint64_t>(unit_), room_ < kLevelUnits[0] * unit_, uses_blobs_,
                  options);
     options->ignore_max_compaction_bytes_for_input = false;
+    options->sst_partitioner_factory = std::make_shared<GapPartitionerFactory>();
     options->sst_file_manager = tracked.files;
     options->listeners.push_back(std::make_shared<Watchdog>(this));
     if (room_ > unit_ * kDiskUnitsInCapacity / 2) {
@@ -241,7 +213,9 @@ void DiskSpace::Measure() {
   bool stuck_changes = false;
   for (Tracked& store : stores_) {
     in_memory += ReadRocksProperty(store.db, rocksdb::DB::Properties::kCurSizeAllMemTables);
-    in_files += store.files->GetTotalSize();
+    // The file manager does not know the files of installed snapshots.
+    in_files += std::max(store.files->GetTotalSize(),
+                         ReadRocksProperty(store.db, rocksdb::DB::Properties::kLiveSstFilesSize));
     const bool is_behind = HasBacklog(store.db, *store.configured);
     const bool is_stuck = is_behind && BytesInFirstLevels(store.db) > CompactionBytesMax(store);
     stuck_changes |= store.stuck.exchange(is_stuck) != is_stuck;

@@ -11,6 +11,8 @@
 #include "common/testing/manual_loops.h"
 #include "server/runtime/volume.h"
 #include "server/storage/data_store.h"
+#include "server/storage/first_levels.h"
+#include "server/storage/key_format.h"
 #include "server/storage/log_store.h"
 #include "server/storage/space_reclaimer.h"
 #include "server/storage/test_folder.h"
@@ -175,6 +177,66 @@ TEST_F(DiskSpaceTest, AFullDiskCompactsChangesOnlyOnceTheyAreDropped) {
   time_.RunFor(2 * SpaceReclaimer::kPollInterval);
   EXPECT_GT(*count, 0);
   reclaimer.Stop();
+}
+
+TEST_F(DiskSpaceTest, AFullDiskFreesWhatAQueueLeavesBehind) {
+  constexpr uint64_t kJobs = 100'000;  // their keys begin here
+  constexpr uint64_t kPopped = 64;     // far less than a fiftieth
+  compactions_->on_begin = [] {};
+  const std::string value(kUnit / 16, 'v');
+  ApplyBatch batch;
+  ApplyBatch pops;
+  for (uint64_t i = 0; i < 100 * kPopped; ++i) {
+    batch.PutValue(
+        kReplica, std::to_string(kJobs + i),
+        {.version = Version::Make(1, 1), .value = value.substr(0, i < kPopped ? kUnit : 200)});
+  }
+  for (uint64_t i = 0; i < kPopped; ++i) {
+    internal::v1::RequestRow row;
+    row.set_index(i + 1);
+    row.mutable_result()->set_response(value);
+    pops.DeleteRequestRecord(kReplica, batch.PutRequestRow(kReplica, row));
+    pops.DeleteValue(kReplica, std::to_string(kJobs + i));
+  }
+  ASSERT_TRUE(data_->Apply(batch).ok());
+  ASSERT_TRUE(space_.Compact(DiskSpace::Store::kData, "", "").ok());
+  const auto held = [this] { return data_->RocksProperty("rocksdb.live-sst-files-size"); };
+  const uint64_t before = held();
+  ASSERT_TRUE(data_->Apply(pops).ok());
+  SetFreeUnits(15);
+  SpaceReclaimer reclaimer(
+      {.clock = &time_, .loop = &loop_, .data = data_.get(), .log = log_.get(), .space = &space_});
+  time_.RunFor(2 * SpaceReclaimer::kPollInterval);
+  EXPECT_LT(held(), before - (7 * kUnit));
+  EXPECT_EQ(data_->Sample(kReplica, {}).value().keys, 99 * kPopped);
+  reclaimer.Stop();
+}
+
+TEST_F(DiskSpaceTest, ABacklogMovesDownInLittleRoomAndNoFileSpansAQueue) {
+  compactions_->on_begin = [] {};
+  rocksdb::DB* const db = data_->rocks();
+  ASSERT_TRUE(db->SetOptions({{"disable_auto_compactions", "true"}}).ok());
+  SetFreeUnits(10);
+  const std::string value(kUnit / 8, 'v');
+  for (int job = 100; job < 292;) {
+    ApplyBatch batch;
+    batch.PutValue(kReplica, "0", {.version = Version::Make(1, 1), .value = "header"});
+    for (const int end = job + 8; job < end; ++job) {
+      batch.PutValue(kReplica, std::to_string(job),
+                     {.version = Version::Make(1, 1), .value = value});
+    }
+    ASSERT_TRUE(data_->Apply(batch).ok());
+    ASSERT_TRUE(data_->Flush().ok());
+  }
+  SetFreeUnits(10);
+  ShrinkFirstLevels(db, kUnit, /*stopped=*/false);
+  EXPECT_LE(BytesInFirstLevels(db), 3 * kUnit);
+  std::vector<rocksdb::LiveFileMetaData> files;
+  db->GetLiveFilesMetaData(&files);
+  for (const rocksdb::LiveFileMetaData& file : files) {
+    EXPECT_TRUE(file.level == 0 || file.smallestkey > DataKey(kReplica, "100") ||
+                file.largestkey < DataKey(kReplica, "200"));
+  }
 }
 
 }  // namespace

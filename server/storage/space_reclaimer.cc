@@ -6,6 +6,7 @@
 
 #include "server/runtime/log.h"
 #include "server/storage/data_store.h"
+#include "server/storage/deleted_ranges.h"
 #include "server/storage/key_format.h"
 #include "server/storage/log_store.h"
 #include "server/storage/rocks.h"
@@ -16,6 +17,9 @@ namespace {
 
 constexpr int kRestPerWork = 9;
 constexpr Duration kRestWithoutSpaceMax = std::chrono::seconds(10);
+// A Redis queue counts as draining for this long after a deleted range was last found in it.
+constexpr Duration kDrainsFor = std::chrono::seconds(10);
+constexpr Duration kRestWhileDrainingMin = std::chrono::milliseconds(250);
 // The changes of many partitions add up, though values lie between them.
 constexpr uint64_t kChangesGainMin = uint64_t{256} << 10;
 constexpr int kPollsUnflushedMax = 4;
@@ -53,6 +57,37 @@ uint64_t HeldBytesOf(rocksdb::DB* db) {
          ReadRocksProperty(db, rocksdb::DB::Properties::kLiveBlobFileSize) + MemoryBytesOf(db);
 }
 
+bool IsRedis(DataStore& data, ReplicaId replica) {
+  const auto meta = data.ReadMeta(data.Snapshot(), replica);
+  return meta.ok() && meta->last_effects() != 0;
+}
+
+// Returns how many deletions it has dealt with, for each replica of which it has compacted a range.
+std::map<ReplicaId, uint64_t> CompactDeletedRanges(const SpaceReclaimer::Parts& parts) {
+  constexpr uint64_t kRangeBytesMinOfLargeDisk = uint64_t{32} << 20;
+  const DeletedRangeSearch search{
+      .bytes_min = std::min(parts.space->KeptLogBytesMax() / 4, kRangeBytesMinOfLargeDisk),
+      .seed = static_cast<uint64_t>(parts.clock->Now().time_since_epoch().count())};
+  std::map<ReplicaId, uint64_t> compacted;
+  for (const DeletedRange& range : FindDeletedRanges(*parts.data, search)) {
+    const uint64_t before = HeldBytesOf(parts.data->rocks());
+    absl::Status status = parts.space->Compact(DiskSpace::Store::kData, range.begin, range.end);
+    if (absl::IsResourceExhausted(status)) {  // pops may have taken the room that it counted on
+      status = parts.space->Compact(DiskSpace::Store::kData, range.begin, range.end);
+    }
+    LogInfo("space_reclaimer/compacted", {{"store", "data"},
+                                          {"replica", range.replica.value()},
+                                          {"bytes_before", before},
+                                          {"bytes_after", HeldBytesOf(parts.data->rocks())},
+                                          {"result", status.ToString()}});
+    if (!status.ok()) {
+      return {};
+    }
+    compacted[range.replica] += range.deletions;
+  }
+  return compacted;
+}
+
 }  // namespace
 
 SpaceReclaimer::SpaceReclaimer(Parts parts)
@@ -66,21 +101,44 @@ PeriodicTask::NextRun SpaceReclaimer::Poll() {
   }
   const MonotonicTime begun = parts_.clock->Now();
   is_urgent_ = parts_.space->NeedsSpace();
-  if (begun >= next_full_poll_ || is_urgent_) {
+  const bool is_due = begun >= next_full_poll_;
+  if (is_due || is_urgent_) {
     FlushOldData();
     CompactLog();
+  }
+  std::map<ReplicaId, uint64_t> compacted;
+  if (is_urgent_ && !HasSnapshotBefore(parts_.data->rocks(), data_sequence_)) {
+    compacted = CompactDeletedRanges(parts_);
+  }
+  for (const auto& [replica, values] : parts_.data->TakeRemovals()) {
+    deletions_[replica].values += values;
+  }
+  for (const auto& [replica, values] : compacted) {
+    if (IsRedis(*parts_.data, replica)) {
+      drains_until_ = parts_.clock->Now() + kDrainsFor;
+    }
+    if (Deletions& left = deletions_[replica]; values > 0 && left.values < DataStore::kAllRemoved) {
+      left = {.values = left.values - std::min(left.values, values)};
+    }
+  }
+  // A queue's consumers would run out of room long before a whole replica is compacted.
+  if (is_due || (is_urgent_ && compacted.empty())) {
     CompactInherited();
     CompactReplicas(/*thorough=*/true);
-    CompactDroppedChanges();
     next_full_poll_ = parts_.clock->Now() + kFullPollInterval;
-  } else {
+  } else if (compacted.empty()) {
     CompactReplicas(/*thorough=*/false);
   }
+  CompactDroppedChanges();
   const MonotonicTime now = parts_.clock->Now();
   const Duration work = now - begun;
   const Duration rest_max = !parts_.space->NeedsSpace() ? Duration::max()
                             : is_urgent_                ? work
                                                         : std::max(work, kRestWithoutSpaceMax);
+  // Pops fill the log store with garbage, and then wait for the next poll.
+  if (begun < drains_until_ && parts_.space->NeedsSpace()) {
+    return now + std::clamp(work, kRestWhileDrainingMin, kPollInterval);
+  }
   return now + std::max(kPollInterval, std::min(kRestPerWork * work, rest_max));
 }
 
@@ -172,9 +230,6 @@ uint64_t SpaceReclaimer::GainOf(ReplicaId replica, Deletions* deletions) const {
 
 void SpaceReclaimer::CompactReplicas(bool thorough) {
   rocksdb::DB* const db = parts_.data->rocks();
-  for (const auto& [replica, values] : parts_.data->TakeRemovals()) {
-    deletions_[replica].values += values;
-  }
   std::vector<Span> spans;
   for (auto& [replica, deletions] : deletions_) {
     const bool has_grown =
@@ -193,6 +248,11 @@ void SpaceReclaimer::CompactReplicas(bool thorough) {
       continue;
     }
     const auto [begin, end] = RangeOfDeletions(replica, deletions.values);
+    // Nothing else is freed while a whole replica is rewritten, so a small gain must wait.
+    if (parts_.clock->Now() < drains_until_ && IsRedis(*parts_.data, replica) &&
+        deletions.gain < ApproximateBytesOf(db, begin, end) / kParts) {
+      continue;
+    }
     AddSpan({.begin = begin, .end = end, .gain = deletions.gain}, &spans);
   }
   for (const Span& span : spans) {
@@ -251,7 +311,10 @@ void SpaceReclaimer::CompactLog() {
   if ((is_idle || is_urgent_) && held > 2 * needed + log_excess_ + GainMin() &&
       parts_.log->Health().ok() && Compact(db, {.bytes = held, .gain = held - needed})) {
     const uint64_t left = HeldBytesOf(db);
-    log_excess_ = left - std::min(left, parts_.log->EntryBytes());
+    // Entries that came meanwhile are no overhead, and a full disk cannot afford to keep as many.
+    const bool is_unknown = parts_.space->state().level != DiskLevel::kHasRoom &&
+                            db->GetLatestSequenceNumber() != sequence;
+    log_excess_ = is_unknown ? 0 : left - std::min(left, parts_.log->EntryBytes());
   }
 }
 

@@ -32,7 +32,7 @@ class LogStore;
 // replicas that have deleted a fifth of their keys and at least kTombstonesMany. Other compactions
 // must gain kGainMin. It works at most a tenth of the time. While the disk is short of space, it
 // does all of this every second, for smaller gains, and up to half of the time. It then also
-// compacts the changes that are no longer kept.
+// compacts the changes that are no longer kept. While a Redis queue drains, it hardly rests.
 //
 // Owned by the node. It must outlive its loop, which it blocks during a compaction.
 class SpaceReclaimer {
@@ -96,6 +96,7 @@ class SpaceReclaimer {
   std::atomic<bool> stopped_{false};
   PeriodicTask poller_;
   MonotonicTime next_full_poll_;
+  MonotonicTime drains_until_{};  // a Redis queue counts as draining until then
   std::map<ReplicaId, Deletions> deletions_;
   std::optional<std::vector<Span>> inherited_;  // still to compact; unset until the first search
   bool is_urgent_ = false;    // in this poll, space is short and no compaction of data has failed
