@@ -17,7 +17,7 @@ int PartitionBits(uint32_t partitions) {
 }  // namespace
 
 std::optional<std::string_view> RoutingKeyOfPrefix(std::string_view prefix, RoutingRule rule) {
-  if (rule == RoutingRule::kWhole) {
+  if (rule != RoutingRule::kTag) {
     return std::nullopt;
   }
   const size_t open = prefix.find('{');
@@ -49,6 +49,20 @@ uint64_t RoutingHash(std::string_view routing_key) {
   return XXH3_64bits(routing_key.data(), routing_key.size());
 }
 
+uint64_t HashOfKey(std::string_view key, RoutingRule rule) {
+  const uint64_t hash = RoutingHash(RoutingKey(key, rule));
+  if (rule != RoutingRule::kSlot) {
+    return hash;
+  }
+  // The slot follows the kind, and in a user's key the database (server/redis/stored_key.h).
+  const size_t at = key.starts_with('k') ? 2 : 1;
+  const auto byte = [key](size_t i) -> uint64_t {
+    return i < key.size() ? static_cast<uint8_t>(key[i]) : 0;
+  };
+  const uint64_t slot = (byte(at) << 8 | byte(at + 1)) >> (16 - kRedisSlotBits);
+  return slot << (64 - kRedisSlotBits) | hash >> kRedisSlotBits;
+}
+
 uint32_t PartitionOfHash(uint64_t hash, uint32_t partitions) {
   const int bits = PartitionBits(partitions);
   // A shift by all 64 bits would be undefined.
@@ -56,7 +70,7 @@ uint32_t PartitionOfHash(uint64_t hash, uint32_t partitions) {
 }
 
 uint32_t PartitionOfKey(std::string_view key, RoutingRule rule, uint32_t partitions) {
-  return PartitionOfHash(RoutingHash(RoutingKey(key, rule)), partitions);
+  return PartitionOfHash(HashOfKey(key, rule), partitions);
 }
 
 HashRange HashRangeOf(uint32_t partition, uint32_t partitions) {

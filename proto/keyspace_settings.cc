@@ -75,8 +75,8 @@ constexpr KeyspaceSetting kSettings[] = {
      .alter = Alter::kByOwnCall},
     {.name = "routing",
      .flag = "--routing",
-     .help = "whether a key's {hash tag} or the whole key chooses its partition; redis has one "
-             "partition, and serves only Redis clients",
+     .help = "whether a key's {hash tag} or the whole key chooses its partition; redis (one "
+             "partition) and redis-cluster serve only Redis clients",
      .default_value = kv::v1::ROUTING_TAG},
     {.name = "read",
      .flag = "--read",
@@ -146,7 +146,7 @@ constexpr KeyspaceSetting kSettings[] = {
      .for_redis = ForRedis::kNever},
     {.name = "scripts",
      .flag = "--scripts",
-     .help = "with --routing redis: on allows Lua scripts, and needs admin on *",
+     .help = "in a Redis keyspace: on allows Lua scripts, and needs admin on *",
      .alter = Alter::kHigherValue,
      .feature_level = 23,
      .for_redis = ForRedis::kOnly},
@@ -220,6 +220,9 @@ void KeyspaceSetting::Set(uint64_t value, KeyspacePolicy* policy) const {
 }
 
 bool KeyspaceSetting::AppliesTo(const KeyspacePolicy& policy) const {
+  if (IsRedisCluster(policy) && name == "split_above_bytes") {
+    return true;  // only a standalone Redis has a fixed number of partitions
+  }
   if (for_redis == (IsRedis(policy) ? ForRedis::kNever : ForRedis::kOnly) ||
       (only_for_caches && !IsCache(policy))) {
     return false;
@@ -235,6 +238,7 @@ std::vector<std::string> KeyspaceSetting::Choices() const {
   for (int i = 1; values != nullptr && i < values->value_count(); ++i) {
     const size_t prefix = values->value(0)->name().rfind("UNSPECIFIED");
     words.push_back(absl::AsciiStrToLower(values->value(i)->name().substr(prefix)));
+    std::ranges::replace(words.back(), '_', '-');
   }
   return words;
 }

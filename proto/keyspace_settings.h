@@ -86,12 +86,18 @@ struct KeyspaceSetting {
   return keyspace.has_change() ? keyspace.change().to() : keyspace.policy();
 }
 
+[[nodiscard]] inline bool IsRedisCluster(const kv::v1::KeyspacePolicy& policy) {
+  return policy.routing() == kv::v1::ROUTING_REDIS_CLUSTER;
+}
+
 [[nodiscard]] inline RoutingRule RoutingRuleOf(const kv::v1::KeyspacePolicy& policy) {
-  return policy.routing() == kv::v1::ROUTING_WHOLE ? RoutingRule::kWhole : RoutingRule::kTag;
+  return IsRedisCluster(policy)                      ? RoutingRule::kSlot
+         : policy.routing() == kv::v1::ROUTING_WHOLE ? RoutingRule::kWhole
+                                                     : RoutingRule::kTag;
 }
 
 [[nodiscard]] inline bool IsRedis(const kv::v1::KeyspacePolicy& policy) {
-  return policy.routing() == kv::v1::ROUTING_REDIS;
+  return policy.routing() == kv::v1::ROUTING_REDIS || IsRedisCluster(policy);
 }
 
 [[nodiscard]] inline bool IsCache(const kv::v1::KeyspacePolicy& policy) {

@@ -166,6 +166,8 @@ NodeOptions ToNodeOptions(const KvdOptions& options, const NodeSize& size, Reque
   node.client_address = options.advertise;
   node.peer_address = options.advertise_peer;
   node.http_address = options.advertise_http;
+  node.resp_address = options.advertise_resp;
+  node.resp_keyspace = options.resp_keyspace;
   node.join = options.join;
   node.peer_addresses = options.peer_addresses;
   node.zone = options.zone;
@@ -349,10 +351,12 @@ resp::PortOptions Process::RedisPortOptions() {
   return {.service = node_->key_value_service(),
           .entry = &*entry_,
           .view = [this] { return node_->cluster_view(); },
+          .node = node_->redis_services(),
           .cluster_time_us = [this] { return node_->replica_host()->ClusterTimeMicros(); },
           .seed = KernelSeed(),
           .keyspace = options_.resp_keyspace,
           .requires_auth = options_.requires_auth,
+          .redirects = options_.resp_redirects,
           .buffer_bytes_max = NetworkBytes(size_.memory_limit_bytes) / 2,
           .version = QUORATE_VERSION};
 }

@@ -1,9 +1,11 @@
 #include "server/node.h"
 
+#include <functional>
 #include <utility>
 
 #include "common/status_macros.h"
 #include "server/cluster/state/cluster_state.h"
+#include "server/entry/redis_services.h"
 #include "server/entry/request_entry.h"
 #include "server/node_parts.h"
 #include "server/redis/execution/page_sweepers.h"
@@ -55,7 +57,8 @@ absl::Status Node::Start() {
                           .changes = parts.watches->receiver(),
                           .requests = parts.requests.get(),
                           .control = parts.membership.get(),
-                          .notes = parts.notes.get()});
+                          .notes = parts.notes.get(),
+                          .wakeups = parts.wakeups.get()});
   runtime_.workers[0]->Post([this, &parts] {
     parts.repair->Start();
     parts.hints->Start();
@@ -196,6 +199,8 @@ void Node::ComposeKeyValue() {
 
 void Node::ComposeWatches() {
   Parts& parts = *parts_;
+  const auto leader_of =
+      std::bind_front(&RedisLeaderGossip::LeaderOf, &parts.membership->redis_leaders());
   parts.watches = std::make_unique<Watches>(runtime_,
                                             Watches::Parts{.feed = parts.feed.get(),
                                                            .data = parts.data.get(),
@@ -205,9 +210,12 @@ void Node::ComposeWatches() {
                                                            .view = &parts.view,
                                                            .liveness = parts.liveness.get(),
                                                            .space = parts.space.get(),
-                                                           .nonce = parts.identity.nonce},
+                                                           .nonce = parts.identity.nonce,
+                                                           .leader_of = leader_of},
                                             options_.watches);
   parts.watch = std::make_unique<NodeWatchService>(&parts.context, parts.watches.get());
+  parts.messages = std::make_unique<NodeWatchService>(&parts.context, parts.watches.get(),
+                                                      NodeWatchService::Events::kMessages);
   parts.guarded_watch = Guarded(parts.guard.get(), parts.watch.get());
 }
 
@@ -300,15 +308,18 @@ void Node::ComposeContext() {
   parts.context.sampler = parts.sampler.get();
   const size_t memory_bytes_max =
       options_.entry == nullptr ? 0 : options_.entry->admission().limits().memory_bytes_max;
-  parts.redis = std::make_unique<redis::Executors>(
-      runtime_,
-      redis::ExecutionParts{.clock = runtime_.clock,
-                            .host = parts.host.get(),
-                            .data = parts.data.get(),
-                            .scripts = options_.scripts,
-                            .caches = parts.caches.get(),
-                            .memory_bytes_max = memory_bytes_max},
-      parts.identity.nonce);
+  parts.wakeups = std::make_unique<redis::WakeupExchange>(runtime_.clock, parts.messenger.get(),
+                                                          parts.identity.nonce);
+  parts.redis =
+      std::make_unique<redis::Executors>(runtime_,
+                                         redis::ExecutionParts{.clock = runtime_.clock,
+                                                               .host = parts.host.get(),
+                                                               .data = parts.data.get(),
+                                                               .scripts = options_.scripts,
+                                                               .caches = parts.caches.get(),
+                                                               .memory_bytes_max = memory_bytes_max,
+                                                               .wakeups = parts.wakeups.get()},
+                                         parts.identity.nonce);
   parts.context.redis = parts.redis.get();
   parts.context.caches = parts.caches.get();
   parts.caches->EvictRedisBy(parts.redis.get());
@@ -490,6 +501,14 @@ void Node::Stop() {
 }
 
 KeyValueService* Node::key_value_service() { return parts_->guarded_key_value.get(); }
+
+RedisServices Node::redis_services() {
+  return {.wakeups = parts_->wakeups.get(),
+          .messages = parts_->messages.get(),
+          .leader_of =
+              std::bind_front(&RedisLeaderGossip::LeaderOf, &parts_->membership->redis_leaders()),
+          .is_alive = std::bind_front(&Liveness::SeemsAlive, parts_->liveness.get())};
+}
 
 WatchService* Node::watch_service() { return parts_->guarded_watch.get(); }
 

@@ -40,6 +40,7 @@ class AuditLog;
 class ClusterView;
 class LogWriter;
 struct NodeParts;
+struct RedisServices;
 
 struct NodeOptions {
   // Created if missing. Only one node may use it at a time.
@@ -48,6 +49,9 @@ struct NodeOptions {
   std::string client_address;
   std::string peer_address;
   std::string http_address;
+  // As in kv.v1.Node.
+  std::string resp_address;
+  std::string resp_keyspace;
   // Peer addresses (host:port) of seed nodes. The list may include this node.
   std::vector<std::string> join;
   // Overrides the peer addresses that these nodes advertise.
@@ -135,6 +139,7 @@ class Node {
   [[nodiscard]] KeyValueService* key_value_service();
   [[nodiscard]] WatchService* watch_service();
   [[nodiscard]] AdminService* admin_service();
+  [[nodiscard]] RedisServices redis_services();
   // Checks that the caller may read the node's metrics. Requires Start.
   [[nodiscard]] absl::Status AuthorizeMetrics(std::shared_ptr<const internal::v1::Caller> caller);
 

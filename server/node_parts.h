@@ -30,6 +30,7 @@
 #include "server/quorum/owner_exchange.h"
 #include "server/quorum/placed_owners.h"
 #include "server/redis/execution/executors.h"
+#include "server/redis/execution/wakeup_exchange.h"
 #include "server/runtime/call_deadline.h"
 #include "server/service/admitted_service.h"
 #include "server/service/forwarding/forwarding_service.h"
@@ -120,6 +121,7 @@ struct NodeParts {
   std::unique_ptr<PolicyChanger> policies;
   std::unique_ptr<TombstonePurger> purges;
   std::unique_ptr<ConsistencyChecker> data_checks;
+  std::unique_ptr<redis::WakeupExchange> wakeups;
   std::unique_ptr<redis::Executors> redis;
   // The services that execute requests locally: one for client threads, one for the node's loops.
   std::unique_ptr<NodeKeyValueService> served_here;
@@ -138,6 +140,7 @@ struct NodeParts {
   std::unique_ptr<MeasuredService> measured;
   std::unique_ptr<Watches> watches;
   std::unique_ptr<NodeWatchService> watch;
+  std::unique_ptr<NodeWatchService> messages;
   std::unique_ptr<NodeAdminService> admin;
   // The ports use these wrappers, which check authorization.
   std::unique_ptr<KeyValueService> guarded_key_value;

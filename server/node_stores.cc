@@ -17,6 +17,10 @@ kv::v1::Node AnnouncedBy(const NodeOptions& options) {
   node.set_address(options.client_address);
   node.set_peer_address(options.peer_address);
   node.set_http_address(options.http_address);
+  if (!options.resp_address.empty()) {
+    node.set_resp_address(options.resp_address);
+    node.set_resp_keyspace(options.resp_keyspace);
+  }
   node.set_zone(options.zone);
   node.set_weight(options.weight);
   node.set_feature_level(options.replication.feature_level);

@@ -18,7 +18,7 @@ Public EnumOf(Wire value, Public highest) {
 }
 
 static_assert(static_cast<int>(Replication::kQuorum) == kv::v1::REPLICATION_QUORUM);
-static_assert(static_cast<int>(Routing::kRedis) == kv::v1::ROUTING_REDIS);
+static_assert(static_cast<int>(Routing::kRedisCluster) == kv::v1::ROUTING_REDIS_CLUSTER);
 static_assert(static_cast<int>(ScriptUse::kOff) == kv::v1::SCRIPT_USE_OFF);
 static_assert(static_cast<int>(Eviction::kLfu) == kv::v1::EVICTION_LFU);
 static_assert(static_cast<int>(Durability::kBuffered) == kv::v1::DURABILITY_BUFFERED);
@@ -93,7 +93,8 @@ Node NodeOf(const kv::v1::Node& node) {
           .drained = node.drained(),
           .removed = node.removed(),
           .feature_level = node.feature_level(),
-          .leaders_drained = node.leaders_drained()};
+          .leaders_drained = node.leaders_drained(),
+          .resp_address = node.resp_address()};
 }
 
 Partition PartitionOf(const kv::v1::PartitionPlacement& placement) {

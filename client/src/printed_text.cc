@@ -109,7 +109,7 @@ std::string PrintedText(Replication replication) {
 }
 
 std::string PrintedText(Routing routing) {
-  return WordOf(routing, {"default", "tag", "whole", "redis"});
+  return WordOf(routing, {"default", "tag", "whole", "redis", "redis-cluster"});
 }
 
 std::string PrintedText(ScriptUse scripts) { return WordOf(scripts, {"default", "on", "off"}); }

@@ -74,7 +74,7 @@ absl::StatusOr<std::optional<kv::v1::KeyspacePolicy>> PolicyToCopyTo(
   if (SamePolicy(to, copies ? keyspace.copy().to() : keyspace.policy())) {
     return std::nullopt;
   }
-  if (IsRedis(to)) {
+  if (to.routing() == kv::v1::ROUTING_REDIS) {
     return InvalidField("replicas",
                         "of a Redis keyspace change without a copy: use "
                         "ResizeKeyspace (kvctl keyspace alter with only --replicas)");

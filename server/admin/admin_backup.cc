@@ -132,6 +132,11 @@ Planned PlanFinishRestore(const ClusterState& state, const kv::v1::FinishRestore
   return command.has_show_keyspaces() ? std::optional(command) : std::nullopt;
 }
 
+// Each of the two Redis routings stores keys in its own way.
+bool HaveSameRecords(const kv::v1::KeyspacePolicy& one, const kv::v1::KeyspacePolicy& other) {
+  return one.routing() == other.routing() || (!IsRedis(one) && !IsRedis(other));
+}
+
 }  // namespace
 
 uint64_t NodeAdminService::MedianWallMicros() const {
@@ -214,8 +219,8 @@ void NodeAdminService::Handle(const CallContext& call, const kv::v1::BeginRestor
                                    request.name(), quota, request.bytes()));
     }
     if (const kv::v1::Keyspace* const original = FindKeyspace(view.state(), request.clone_of());
-        original != nullptr && IsRedis(original->policy()) != IsRedis(wanted.policy())) {
-      return InvalidField("policy.routing", "cannot change from or to redis in a clone");
+        original != nullptr && !HaveSameRecords(original->policy(), wanted.policy())) {
+      return InvalidField("policy.routing", "cannot change from or to redis[-cluster] in a clone");
     }
     Planned command = PlanCreation(view, *parts_.liveness, context_->clock->Now(), wanted);
     if (!command.ok() || !command->has_value()) {

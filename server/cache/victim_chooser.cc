@@ -75,10 +75,7 @@ void VictimChooser::Sample(const CachedRecord& record, uint64_t hash) {
 }
 
 std::string VictimChooser::Resample(const std::string& from, const DataPage& page) {
-  std::string next;
-  if (page.more) {
-    next = (page.through.empty() ? page.entries.back().key : page.through) + '\0';
-  }
+  std::string next = page.NextKey();
   sample_.erase(sample_.lower_bound(from), page.more ? sample_.lower_bound(next) : sample_.end());
   for (const DataPage::Entry& entry : page.entries) {
     Sample(CachedRecordOf(entry), UseHashOf(entry.key));

@@ -24,12 +24,19 @@ void LocalMember::PublishIdentity(const NodeIdentity& identity) {
   parts_.publisher->SetSelf(identity.node_id);
 }
 
-internal::v1::NodeRecord LocalMember::Announcement() const {
+internal::v1::NodeRecord LocalMember::Announcement(uint32_t cluster_level) const {
   internal::v1::NodeRecord record;
   *record.mutable_node() = announced_;
   record.mutable_node()->set_node_id(identity_.node_id.value());
   record.set_disk_id(identity_.disk_id);
   record.set_boot(identity_.boot);
+  // Earlier versions do not compare these fields, so they would skip a change that the others
+  // apply.
+  constexpr uint32_t kRedisPortLevel = 23;
+  if (cluster_level < kRedisPortLevel) {
+    record.mutable_node()->clear_resp_address();
+    record.mutable_node()->clear_resp_keyspace();
+  }
   return record;
 }
 

@@ -17,6 +17,7 @@
 #include "server/cluster/controllers/quota_controller.h"
 #include "server/cluster/gossip/cluster_state_gossip.h"
 #include "server/cluster/gossip/quiescence_gossip.h"
+#include "server/cluster/gossip/redis_leader_gossip.h"
 #include "server/cluster/local_member.h"
 #include "server/cluster/membership_options.h"
 #include "server/cluster/meta_client.h"
@@ -79,6 +80,7 @@ class Membership : public EnvelopeReceiver, public ReplicaListener, public ViewL
 
   // Any thread.
   [[nodiscard]] LoadGauge::Description DescribeLoad() const { return load_.Describe(); }
+  [[nodiscard]] const RedisLeaderGossip& redis_leaders() const { return redis_leaders_; }
 
   // Resumes from the stored state `cached`, whose epoch is 0 if there is none. Runs on the caller's
   // thread, and must precede the messenger's start. `listener` receives each state after it has
@@ -130,6 +132,7 @@ class Membership : public EnvelopeReceiver, public ReplicaListener, public ViewL
   const std::vector<std::string> join_;
   const Duration tick_interval_;
   ViewListener* listener_ = nullptr;  // constant after Start
+  RedisLeaderGossip redis_leaders_;
 
   // The members below are used only on the control loop.
   bool stopped_ = false;

@@ -71,6 +71,7 @@ struct TestNode {
     keeper = std::make_unique<StatePublisher>(runtime, &records);
     kv::v1::Node announced;
     announced.set_peer_address("me");
+    announced.set_resp_address("me:6379");
     own = std::make_unique<LocalMember>(
         runtime,
         LocalMember::Parts{.records = &records, .messenger = &messenger, .publisher = keeper.get()},

@@ -175,13 +175,17 @@ absl::Status CheckTogether(KvdOptions* options) {
   if (options->advertise_peer.empty()) {
     options->advertise_peer = options->peer_listen;
   }
-  options->advertise_http = options->http;
-  if (IsWildcard(options->http)) {
-    options->advertise_http = options->advertise.substr(0, options->advertise.rfind(':') + 1) +
-                              HostAndPortOf(options->http).port;
+  const auto reachable = [&named = options->advertise](const std::string& listen) {
+    return IsWildcard(listen) ? named.substr(0, named.rfind(':') + 1) + HostAndPortOf(listen).port
+                              : listen;
+  };
+  options->advertise_http = reachable(options->http);
+  if (options->advertise_resp.empty() || options->resp.empty()) {
+    options->advertise_resp = reachable(options->resp);
   }
   for (const auto& [flag, address] : {std::pair("--advertise", options->advertise),
-                                      std::pair("--advertise-peer", options->advertise_peer)}) {
+                                      std::pair("--advertise-peer", options->advertise_peer),
+                                      std::pair("--advertise-resp", options->advertise_resp)}) {
     if (IsWildcard(address)) {
       return Refuse(
           fmt::format("others cannot reach this node at {}; name an address of this "
@@ -346,6 +350,7 @@ std::vector<KvdSetting> SettingsOf(const KvdOptions& options, const NodeSize& si
   const std::map<std::string, std::string> settled = {
       {"advertise", options.advertise},
       {"advertise-peer", options.advertise_peer},
+      {"advertise-resp", options.advertise_resp},
       {"audit-dir", options.data_dir + "/audit"},
       {"cache-bytes", SizeText(size.cache_bytes)},
       {"cores", std::to_string(size.cores)},

@@ -324,6 +324,18 @@ TEST(NodeOptionsTest, AWildcardOfHttpIsToldByTheAdvertisedName) {
             "a.example:5");
 }
 
+TEST(NodeOptionsTest, TheRedisPortIsAdvertisedOnlyIfItIsOn) {
+  const auto resp = [](const std::vector<std::string>& arguments) {
+    return Parse(arguments)->options.advertise_resp;
+  };
+  EXPECT_EQ(resp({"--resp", "127.0.0.1:5=cache"}), "127.0.0.1:5");
+  EXPECT_EQ(resp({"--resp", "[::]:5", "--insecure", "--advertise", "a.example:9"}), "a.example:5");
+  EXPECT_EQ(resp({"--resp", "127.0.0.1:5", "--advertise-resp", "b.example:6"}), "b.example:6");
+  EXPECT_EQ(resp({"--advertise-resp", "b.example:6"}), "");
+  EXPECT_THAT(ErrorOf({"--resp", "127.0.0.1:5", "--advertise-resp", "0.0.0.0:6"}),
+              HasSubstr("--advertise-resp "));
+}
+
 TEST(NodeOptionsTest, HelpAndVersionNeedNothingElse) {
   EXPECT_EQ(Parse({"--help"}, "", false)->action, Action::kHelp);
   EXPECT_EQ(Parse({"--version"}, "", false)->action, Action::kVersion);

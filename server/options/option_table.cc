@@ -84,6 +84,13 @@ std::vector<OptionSpec> AddressOptions() {
        }},
       {"resp", "HOST:PORT[=KEYSPACE]", "off",
        "Address to listen on for Redis clients, and their keyspace if it is not `redis`.", SetResp},
+      {"resp-redirects", "", "",
+       "In redis-cluster keyspaces, answer MOVED instead of forwarding a command to its leader. "
+       "Give all nodes the same.",
+       [](const auto&, auto* options) {
+         options->resp_redirects = true;
+         return Problem();
+       }},
       {"peer-listen", "HOST:PORT", "127.0.0.1:7402", "Address to listen on for other nodes.",
        [](const auto& value, auto* options) { return SetAddress(value, &options->peer_listen); }},
       {"advertise", "HOST:PORT", "as --listen", "Address to advertise to clients.",
@@ -91,6 +98,12 @@ std::vector<OptionSpec> AddressOptions() {
       {"advertise-peer", "HOST:PORT", "as --peer-listen", "Address to advertise to other nodes.",
        [](const auto& value, auto* options) {
          return SetAddress(value, &options->advertise_peer);
+       }},
+      {"advertise-resp", "HOST:PORT", "as --resp",
+       "Address to advertise to Redis Cluster and Sentinel clients. A wildcard in --resp becomes "
+       "the host of --advertise.",
+       [](const auto& value, auto* options) {
+         return SetAddress(value, &options->advertise_resp);
        }},
       {"join", "HOST:PORT,…", "",
        "Peer addresses of seed nodes, used to find the cluster. May include this node.", AddJoin},

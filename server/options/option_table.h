@@ -27,11 +27,13 @@ struct KvdOptions {
   std::string http_data;  // empty: off
   std::string resp;       // empty: off
   std::string resp_keyspace = "redis";
+  bool resp_redirects = false;
   std::string peer_listen = "127.0.0.1:7402";
   std::string advertise;       // never empty after parsing
   std::string advertise_peer;  // never empty after parsing
   // The advertised HTTP address: --http, with a wildcard host replaced by that of --advertise.
   std::string advertise_http;
+  std::string advertise_resp;  // derived likewise unless it is given; empty without --resp
   std::map<NodeId, std::string> peer_addresses;
   std::vector<std::string> join;
   std::string zone;

@@ -4,6 +4,7 @@
 #include <utility>
 #include <vector>
 
+#include "common/routing_key.h"
 #include "fmt/format.h"
 
 namespace quorate::redis {
@@ -11,7 +12,10 @@ namespace {
 
 // Scripts are judged by the commands that they call.
 bool IsAllowed(const CommandSpec& spec, const Environment& environment) {
-  return spec.access <= environment.access || spec.run == PassToScripts;
+  return spec.access <= environment.access ||
+         (spec.Has(CommandSpec::kAlsoWhenFull) &&
+          environment.access == internal::v1::REDIS_ACCESS_WRITE) ||
+         spec.run == PassToScripts;
 }
 
 std::string_view RefusalOf(const Environment& environment) {
@@ -61,7 +65,8 @@ void RunTransaction(const Environment& environment, const internal::v1::RedisCom
     if (specs[i] == nullptr) {
       reply.Raw(command.reply());
     } else {
-      RunChecked(*specs[i], {environment, ArgumentsOf(command), command.database(), reply});
+      RunChecked(*specs[i], {environment, ArgumentsOf(command), command.database(), reply, nullptr,
+                             command.receivers()});
     }
   }
 }
@@ -84,12 +89,26 @@ bool SpendSteps(const Environment& environment, size_t steps) {
   return environment.records->status().ok();
 }
 
+void ExceedMemory(const Environment& environment, const std::string& error) {
+  if (environment.lacks_memory != nullptr && environment.records->status().ok()) {
+    *environment.lacks_memory = true;
+  }
+  environment.records->ExceedLimit(error);
+}
+
 bool CheckReplyBytes(const Environment& environment, size_t bytes) {
-  if (bytes > kReplyBytesMax) {
-    environment.records->ExceedLimit(fmt::format(
-        "ERR the reply would exceed {} MiB; ask for less at a time", kReplyBytesMax >> 20));
+  if (bytes > environment.reply_bytes_max) {
+    ExceedMemory(environment,
+                 fmt::format("ERR the reply would exceed {} MiB; ask for less at a time",
+                             environment.reply_bytes_max >> 20));
   }
   return environment.records->status().ok();
+}
+
+absl::Status CheckMayStore(const Environment& environment) {
+  return environment.access == internal::v1::REDIS_ACCESS_STORE
+             ? absl::OkStatus()
+             : CommandError(std::string(RefusalOf(environment)));
 }
 
 void PassToScripts(const Call& call) {
@@ -99,6 +118,12 @@ void PassToScripts(const Call& call) {
         "alter KEYSPACE --scripts on");
   }
   call.environment.scripts->Run(call);
+}
+
+bool MayBlock(const CommandSpec& spec, Arguments arguments) {
+  return spec.Has(CommandSpec::kMayBlock) &&
+         (!spec.Has(CommandSpec::kNamesStreams) ||
+          std::ranges::any_of(arguments, [](auto word) { return IsKeyword(word, "block"); }));
 }
 
 void ForEachKey(
@@ -126,6 +151,10 @@ void RunChecked(const CommandSpec& spec, const Call& call) {
     call.reply.Error(fmt::format("ERR '{}' is not allowed here", spec.name));
   } else if (call.database >= kDatabases) {
     call.reply.Error("ERR DB index is out of range");
+  } else if (call.environment.slots && spec.Has(CommandSpec::kWalksSlots) &&
+             call.next_slot == nullptr) {
+    call.reply.Error(
+        fmt::format("ERR in a cluster, '{}' is not allowed in a MULTI or script", spec.name));
   } else if (!IsAllowed(spec, call.environment)) {
     call.reply.Error(RefusalOf(call.environment));
   } else {
@@ -133,27 +162,39 @@ void RunChecked(const CommandSpec& spec, const Call& call) {
   }
 }
 
-void RunCommand(const Environment& environment, const internal::v1::RedisCommand& command,
-                ReplyWriter& reply, std::string* cursor) {
+uint32_t RunCommand(const Environment& environment, const internal::v1::RedisCommand& command,
+                    ReplyWriter& reply, std::string* cursor) {
   int64_t steps_left = kCommandStepsMax;
   size_t held_bytes = 0;
   Environment limited = environment;
   limited.held_bytes = &held_bytes;
   limited.steps_left = &steps_left;
+  uint32_t next_slot = 0;
   const size_t begin = reply.size();
   const ArgumentList arguments = ArgumentsOf(command);
-  if (const auto spec = CheckCommand(arguments); !spec.ok()) {
+  const auto spec = CheckCommand(arguments);
+  // The client's node sets no end if it has not yet learned that the keyspace is a cluster.
+  const uint32_t slots_end = !spec.ok() || !(*spec)->Has(CommandSpec::kWalksSlots)
+                                 ? command.slot() + 1
+                             : command.slots_end() == 0 ? kRedisSlots
+                                                        : command.slots_end();
+  if (environment.slots) {
+    limited.slots = {command.slot(), std::min(slots_end, environment.slots->end)};
+  }
+  if (!spec.ok()) {
     reply.Error(spec.status());
   } else if ((*spec)->name == "exec") {
     RunTransaction(limited, command, reply);
   } else {
-    RunChecked(**spec, {limited, arguments, command.database(), reply, cursor});
+    RunChecked(**spec, {limited, arguments, command.database(), reply, cursor, command.receivers(),
+                        &next_slot});
   }
   CheckReplyBytes(environment, reply.size() - begin);
   // A refusal also ends a command that was under way.
   if (cursor != nullptr && reply.size() != begin) {
     cursor->clear();
   }
+  return next_slot < slots_end && environment.records->status().ok() ? next_slot : 0;
 }
 
 }  // namespace quorate::redis

@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -36,6 +37,14 @@ using ArgumentList = absl::InlinedVector<std::string_view, 8>;
 
 class ScriptRunner;
 
+// The slots from `first` to before `end`.
+struct SlotRange {
+  [[nodiscard]] bool Contains(uint32_t slot) const { return slot >= first && slot < end; }
+
+  uint32_t first = 0;
+  uint32_t end = 0;
+};
+
 // What a command may use. Time stands still within a MULTI or script.
 struct Environment {
   Records* records = nullptr;
@@ -44,6 +53,10 @@ struct Environment {
   WallMicros wall_us = 0;
   size_t value_bytes_max = 0;  // of a stored record
   size_t held_bytes_max = kHeldBytesMax;
+  size_t reply_bytes_max = kReplyBytesMax;
+  bool* lacks_memory = nullptr;  // if not null, it is set when one of these two is exceeded
+  // Set only in a cluster. RunCommand narrows the partition's slots to those of the command.
+  std::optional<SlotRange> slots{};
   // As in the ExecuteRequest.
   internal::v1::RedisAccess access = internal::v1::REDIS_ACCESS_STORE;
   std::string_view refusal{};
@@ -62,6 +75,10 @@ struct Call {
   // A long command begins at this cursor, and may stop early by leaving a new one. It clears the
   // cursor when it is done. This is null within a MULTI or script, where a command must finish.
   std::string* cursor = nullptr;
+  uint32_t receivers = 0;  // as in RedisCommand
+  // A command with kWalksSlots leaves here the first slot that it has not walked, if its reply also
+  // depends on the later ones. This is null within a MULTI or script.
+  uint32_t* next_slot = nullptr;
 };
 
 // Runs EVAL, EVALSHA, their read-only forms and SCRIPT for one keyspace, on one thread. It is an
@@ -84,6 +101,11 @@ struct CommandSpec {
     kBeforeAuth = 1 << 5,     // it needs no authentication
     kRunsScript = 1 << 6,     // `access` is only an upper bound
     kNamesStreams = 1 << 7,   // its keys are the first half of the arguments after STREAMS
+    kMayBlock = 1 << 8,       // see MayBlock
+    kWalksSlots = 1 << 9,     // it concerns all keys, so in a cluster it visits several partitions
+    kPublishes = 1 << 10,     // its first argument is a channel
+    kSubscribes = 1 << 11,    // it changes the connection's subscriptions
+    kAlsoWhenFull = 1 << 12,  // it asks to store, but also runs if it may only write
   };
   // Positions in the arguments. A negative `last` counts from the end, and `first` = 0 means none.
   struct Keys {
@@ -110,6 +132,8 @@ struct CommandSpec {
 [[nodiscard]] const CommandSpec* FindCommand(std::string_view name);
 // Also checks the number of arguments. An error's message is the reply, such as "ERR unknown …".
 [[nodiscard]] absl::StatusOr<const CommandSpec*> CheckCommand(Arguments arguments);
+// Returns whether the command waits if it finds nothing, outside a MULTI or script.
+[[nodiscard]] bool MayBlock(const CommandSpec& spec, Arguments arguments);
 // Passes on each key that the command names, and for EXEC those of its queued commands.
 void ForEachKey(
     const internal::v1::RedisCommand& command,
@@ -118,14 +142,20 @@ void ForEachKey(
 
 // Runs a command that CheckCommand has accepted, if the environment's access allows it.
 void RunChecked(const CommandSpec& spec, const Call& call);
-// Checks and runs one command of a request, which may be an EXEC. For `cursor`, see Call.
-void RunCommand(const Environment& environment, const internal::v1::RedisCommand& command,
-                ReplyWriter& reply, std::string* cursor);
+// Checks and runs one command of a request, which may be an EXEC. For `cursor`, see Call. Returns
+// ExecuteResponse.next_slot.
+uint32_t RunCommand(const Environment& environment, const internal::v1::RedisCommand& command,
+                    ReplyWriter& reply, std::string* cursor);
 
 // These enforce kCommandStepsMax and kReplyBytesMax. They return false if the command must stop,
 // for whatever reason; its reply is then dropped.
 bool SpendSteps(const Environment& environment, size_t steps);
 bool CheckReplyBytes(const Environment& environment, size_t bytes);
+// Undoes the command with this error, since it needs more memory than the environment allows.
+void ExceedMemory(const Environment& environment, const std::string& error);
+
+// For a command with kAlsoWhenFull: returns the keyspace's refusal if nothing may be added.
+absl::Status CheckMayStore(const Environment& environment);
 
 // The handler of EVAL, SCRIPT and the like.
 void PassToScripts(const Call& call);

@@ -15,13 +15,11 @@ namespace {
 
 // The other commands of Redis 7.0, each between spaces.
 constexpr std::string_view kLackingCommands =
-    " acl asking bgrewriteaof bgsave bitfield bitfield_ro bitop bitpos blmove blmpop blpop brpop "
-    "brpoplpush bzmpop bzpopmax bzpopmin cluster debug dump failover fcall fcall_ro geoadd "
-    "geodist geohash geopos georadius georadius_ro georadiusbymember georadiusbymember_ro "
+    " acl bgrewriteaof bgsave bitfield bitfield_ro bitop bitpos debug dump failover fcall fcall_ro "
+    "geoadd geodist geohash geopos georadius georadius_ro georadiusbymember georadiusbymember_ro "
     "geosearch geosearchstore lastsave lolwut migrate monitor pfadd pfcount pfdebug pfmerge "
-    "pfselftest psubscribe psync publish pubsub punsubscribe replconf replicaof restore "
-    "restore-asking save shutdown slaveof sort sort_ro spublish ssubscribe subscribe "
-    "sunsubscribe swapdb sync unsubscribe ";
+    "pfselftest psync replconf replicaof restore restore-asking save shutdown slaveof sort "
+    "sort_ro swapdb sync ";
 
 // Redis checks these along with the command, so that a wrong one aborts a MULTI.
 struct Subcommand {
@@ -91,6 +89,10 @@ std::vector<CommandSpec> ControlCommands() {
       {"function", -2, nullptr, kReads, {}, kLocalOnly, "scripting"},
       {"script", -2, PassToScripts, kStores, {}, kNeedsExecutor | kNoScript, "scripting"},
 
+      {"asking", 1, nullptr, kReads, {}, kLocalOnly, "cluster"},
+      {"cluster", -2, nullptr, kReads, {}, kLocalOnly, "cluster"},
+      {"sentinel", -2, nullptr, kReads, {}, kLocalOnly, "sentinel"},
+
       {"command", -1, nullptr, kReads, {}, kLocalOnly},
       {"config", -2, nullptr, kReads, {}, kLocalOnly},
       {"info", -1, nullptr, kReads, {}, kLocalOnly},
@@ -115,6 +117,7 @@ std::vector<CommandSpec> AllCommands() {
   add(BitmapCommands(), "bitmap");
   add(HashCommands(), "hash");
   add(ListCommands(), "list");
+  add(BlockingCommands(), "list");
   add(SetCommands(), "set");
   add(SortedSetCommands(), "sorted-set");
   add(SortedSetRangeCommands(), "sorted-set");
@@ -123,6 +126,7 @@ std::vector<CommandSpec> AllCommands() {
   add(StreamGroupCommands(), "stream");
   add(StreamClaimCommands(), "stream");
   add(StreamInfoCommands(), "stream");
+  add(PublishCommands(), "pubsub");
   add(KeyCommands(), "generic");
   add(ExpiryCommands(), "generic");
   add(ScanCommands(), "generic");
@@ -163,19 +167,6 @@ absl::Status CheckSubcommand(std::string_view command, Arguments arguments) {
     }
   }
   return needs_one ? UnknownSubcommandError(arguments) : absl::OkStatus();
-}
-
-// A full keyspace must still allow the subcommands of XGROUP that remove something.
-const CommandSpec* WithAccessOfSubcommand(const CommandSpec* spec, Arguments arguments) {
-  if (spec->name != "xgroup" ||
-      !(IsKeyword(arguments[1], "destroy") || IsKeyword(arguments[1], "delconsumer"))) {
-    return spec;
-  }
-  static const CommandSpec kRemoving = [](CommandSpec row) {
-    row.access = kWrites;
-    return row;
-  }(*spec);
-  return &kRemoving;
 }
 
 // A name's first eight bytes in lower case, as a number that sorts like the name.
@@ -222,7 +213,7 @@ absl::StatusOr<const CommandSpec*> CheckCommand(Arguments arguments) {
     return ArityError(spec->name);
   }
   RETURN_IF_ERROR(CheckSubcommand(spec->name, arguments));
-  return WithAccessOfSubcommand(spec, arguments);
+  return spec;
 }
 
 }  // namespace quorate::redis

@@ -25,6 +25,8 @@ namespace quorate::redis {
 [[nodiscard]] std::vector<CommandSpec> StreamGroupCommands();
 [[nodiscard]] std::vector<CommandSpec> StreamClaimCommands();
 [[nodiscard]] std::vector<CommandSpec> StreamInfoCommands();
+[[nodiscard]] std::vector<CommandSpec> BlockingCommands();
+[[nodiscard]] std::vector<CommandSpec> PublishCommands();
 
 inline constexpr auto kReads = internal::v1::REDIS_ACCESS_READ;
 inline constexpr auto kWrites = internal::v1::REDIS_ACCESS_WRITE;

@@ -47,6 +47,9 @@ absl::StatusOr<int> TransferKey(const Call& call, const Transfer& transfer) {
   if (transfer.database == call.database && transfer.name == call.arguments[1]) {
     return CommandError("ERR source and destination objects are the same");
   }
+  if (call.environment.slots && transfer.database != 0) {
+    return CommandError("ERR Copying to another database is not allowed in cluster mode");
+  }
   const UserKey source(call);
   const UserKey target(call.environment, transfer.database, transfer.name);
   // The target is read in any case, so that the sweep learns of its pages.
@@ -88,6 +91,9 @@ absl::Status Rename(const Call& call, bool replace) {
 }
 
 absl::Status Move(const Call& call) {
+  if (call.environment.slots) {
+    return CommandError("ERR MOVE is not allowed in cluster mode");
+  }
   ASSIGN_OR_RETURN(const uint32_t database, ParseDatabase(call.arguments[2]));
   ASSIGN_OR_RETURN(const int written, TransferKey(call, {database, call.arguments[1]}));
   call.reply.Integer(written);

@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -32,6 +33,16 @@ enum class Lookup : uint8_t {
   kPeek,  // neither: the command is about to write the key, or asks only for its ttl or type
 };
 
+// What a blocking command waits for.
+struct Awaited {
+  std::vector<std::string> keys{};  // as they are stored
+  char type = 0;
+  // The clients of one group compete for elements, so they are woken one at a time. Unset: this
+  // client takes nothing away.
+  std::optional<std::string> group{};
+  uint64_t timeout_ms = 0;  // 0: none
+};
+
 // The stored records of a partition, as one command, MULTI or script sees them: at one moment, with
 // its own writes, and without those that are due.
 //
@@ -54,6 +65,11 @@ class Records {
   // Adds the key to ExecuteResponse.watched.
   virtual void Watch(std::string_view key) = 0;
   [[nodiscard]] virtual bool IsUnchanged(const internal::v1::WatchedKey& watched) const = 0;
+
+  // Logs a message along with the writes, and counts it as one. See PublishedMessage.
+  virtual void Publish(std::string_view /*channel*/, std::string_view /*payload*/) {}
+  // Makes the client wait. The command writes nothing, and leaves a cursor instead of a reply.
+  virtual void Block(const Awaited& /*awaited*/) {}
 
   // Fails if the caller has gone. A command that computes for long calls it now and then.
   virtual void CheckCaller() {}

@@ -1,5 +1,6 @@
 #include <algorithm>
 #include <cmath>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -8,6 +9,7 @@
 #include "common/status_macros.h"
 #include "server/redis/glob.h"
 #include "server/redis/handlers.h"
+#include "server/redis/reply_list.h"
 #include "server/redis/scan_options.h"
 #include "server/redis/stored_key.h"
 #include "server/redis/user_key.h"
@@ -23,22 +25,44 @@ constexpr int64_t kCountedKeysMax = 20'000;
 // Large values make pages short. After so many pages, a rougher estimate will do.
 constexpr int kCountedPages = 200;
 constexpr int64_t kCountedKeysMin = 100;
+// Each slot may cost a read from the disk, so a request samples at most this many.
+constexpr int kSampledSlotsMax = 2048;
 // RANDOMKEY chooses among neighbours, since the gaps before single keys differ widely.
 constexpr size_t kRandomKeyCandidates = 16;
+
+// The positions from `begin` to before `end`.
+struct PositionRange {
+  uint64_t begin = 0;
+  uint64_t end = kPositions;
+};
+
+PositionRange PositionsOf(const std::optional<SlotRange>& slots) {
+  return slots ? PositionRange{FirstPositionOf(slots->first), FirstPositionOf(slots->end)}
+               : PositionRange();
+}
+
+void GoOnInNextPartition(const Call& call) {
+  if (call.environment.slots) {
+    *call.next_slot = call.environment.slots->end;
+  }
+}
 
 // Reads a range of stored keys, page by page.
 class KeyWalk {
  public:
   KeyWalk(const Call& call, std::string begin, std::string end)
       : records_(*call.environment.records), next_(std::move(begin)), end_(std::move(end)) {}
-  explicit KeyWalk(const Call& call, uint64_t begin = 0, uint64_t end = kPositions)
-      : KeyWalk(call, KeyAtPosition(call.database, begin), KeyAtPosition(call.database, end)) {}
+  KeyWalk(const Call& call, PositionRange range)
+      : KeyWalk(call, KeyAtPosition(call.database, range.begin),
+                KeyAtPosition(call.database, range.end)) {}
+  explicit KeyWalk(const Call& call) : KeyWalk(call, PositionsOf(call.environment.slots)) {}
 
   std::vector<RecordPage::Entry> NextPage(size_t limit = kPageKeys) {
-    RecordPage page = records_.Scan(next_, end_, limit);
+    RecordPage page = next_ < end_ ? records_.Scan(next_, end_, limit) : RecordPage();
     next_ = std::move(page.next);
     return std::move(page.entries);
   }
+  void SkipTo(std::string key) { next_ = std::move(key); }
   [[nodiscard]] bool done() const { return next_.empty() || !records_.status().ok(); }
   [[nodiscard]] const std::string& next() const { return next_; }
 
@@ -51,7 +75,8 @@ class KeyWalk {
 // Collects the reply of KEYS or SCAN.
 class MatchingNames {
  public:
-  MatchingNames(const Call& call, const ScanOptions& options) : call_(call), options_(options) {}
+  MatchingNames(const Call& call, const ScanOptions& options)
+      : call_(call), options_(options), names_(call) {}
 
   void Add(const std::vector<RecordPage::Entry>& entries) {
     const Environment& environment = call_.environment;
@@ -59,10 +84,9 @@ class MatchingNames {
       const std::string_view name = NameOfKey(entry.key);
       if ((!options_.type || IsKeyword(*options_.type, TypeNameOf(&entry.record))) &&
           GlobMatches(options_.pattern, name, environment.steps_left)) {
-        ReplyWriter(&encoded_, call_.reply.resp3()).Bulk(name);
-        ++count_;
+        names_.Add().Bulk(name);
       }
-      if (!SpendSteps(environment, 1) || !CheckReplyBytes(environment, encoded_.size())) {
+      if (!SpendSteps(environment, 1) || !names_.HasRoom()) {
         return;
       }
     }
@@ -72,22 +96,19 @@ class MatchingNames {
       Add(walk.NextPage());
     }
   }
-  void Reply() const {
-    call_.reply.Array(count_);
-    call_.reply.Raw(encoded_);
-  }
+  void Reply() const { names_.WriteTo(call_.reply); }
 
  private:
   const Call& call_;
   ScanOptions options_;
-  std::string encoded_;
-  size_t count_ = 0;
+  ReplyList names_;
 };
 
 void ListKeys(const Call& call) {
   MatchingNames names(call, {.pattern = call.arguments[1]});
   names.AddAll(KeyWalk(call));
   names.Reply();
+  GoOnInNextPartition(call);
 }
 
 absl::Status Scan(const Call& call) {
@@ -95,10 +116,11 @@ absl::Status Scan(const Call& call) {
   ASSIGN_OR_RETURN(const ScanOptions options,
                    ParseScanOptions(call.arguments.subspan(2), /*allows_type=*/true));
   MatchingNames names(call, options);
-  KeyWalk walk(call, cursor);
+  const uint64_t end = PositionsOf(call.environment.slots).end;
+  KeyWalk walk(call, {cursor, end});
   const auto entries = walk.NextPage(std::min(options.count, kScanCountMax));
   names.Add(entries);
-  uint64_t next = walk.done() ? kPositions : PositionOfKey(walk.next());
+  uint64_t next = walk.done() ? end : PositionOfKey(walk.next());
   // A cursor cannot point between two keys of one position, so they all go into one reply.
   if (next == (entries.empty() ? cursor : PositionOfKey(entries.back().key))) {
     names.AddAll(KeyWalk(call, walk.next(), KeyAtPosition(call.database, ++next)));
@@ -109,24 +131,79 @@ absl::Status Scan(const Call& call) {
   return absl::OkStatus();
 }
 
-void RandomKey(const Call& call) {
+// Returns a stored key, or nothing if the range is empty.
+std::string DrawKey(const Call& call, PositionRange range) {
   Random& random = *call.environment.random;
-  const uint64_t start = UniformBelow(random, kPositions);
+  const uint64_t start = range.begin + UniformBelow(random, range.end - range.begin);
   std::vector<std::string> keys;
-  for (KeyWalk walk : {KeyWalk(call, start), KeyWalk(call, 0, start)}) {
+  for (KeyWalk walk : {KeyWalk(call, {start, range.end}), KeyWalk(call, {range.begin, start})}) {
     while (!walk.done() && keys.size() < kRandomKeyCandidates) {
       for (RecordPage::Entry& entry : walk.NextPage(kRandomKeyCandidates - keys.size())) {
         keys.push_back(std::move(entry.key));
       }
     }
   }
-  if (keys.empty()) {
+  return keys.empty() ? "" : keys[UniformBelow(random, keys.size())];
+}
+
+void RandomKey(const Call& call) {
+  std::string key = DrawKey(call, PositionsOf(call.environment.slots));
+  if (key.empty()) {
+    GoOnInNextPartition(call);
     return call.reply.Null();
   }
-  call.reply.Bulk(NameOfKey(keys[UniformBelow(random, keys.size())]));
+  // Among empty slots, that draw finds only the first keys of a full one.
+  if (call.environment.slots) {
+    const uint32_t slot = SlotOfPosition(PositionOfKey(key));
+    key = DrawKey(call, PositionsOf(SlotRange{slot, slot + 1}));
+  }
+  call.reply.Bulk(NameOfKey(key));
+}
+
+// Hash tags fill slots unevenly, so this reads the same share of every slot. It halves that share
+// whenever the sample grows too large (Flajolet, "On adaptive sampling", 1990).
+void CountKeysBySlot(const Call& call) {
+  const uint64_t slot_width = FirstPositionOf(1);
+  uint64_t width = slot_width;   // of the first part of each slot, which is read
+  std::vector<uint64_t> sample;  // positions within their slots
+  int short_pages = 0;
+  int sampled_slots = 0;
+  size_t limit = kPageKeys;
+  GoOnInNextPartition(call);
+  for (KeyWalk walk(call); !walk.done();) {
+    const auto entries = walk.NextPage(limit);
+    short_pages += entries.size() < limit ? 1 : 0;
+    for (const RecordPage::Entry& entry : entries) {
+      if (const uint64_t offset = PositionOfKey(entry.key) % slot_width; offset < width) {
+        sample.push_back(offset);
+      }
+    }
+    if (walk.done()) {
+      break;
+    }
+    if (width > 1 && std::ssize(sample) >
+                         (short_pages < kCountedPages ? kCountedKeysMax : 4 * kCountedKeysMin)) {
+      width /= 2;
+      std::erase_if(sample, [width](uint64_t offset) { return offset >= width; });
+    }
+    const uint64_t next = PositionOfKey(walk.next());
+    if (next % slot_width < width) {
+      limit = std::min(2 * limit, kPageKeys);
+    } else if (++sampled_slots < kSampledSlotsMax) {
+      walk.SkipTo(KeyAtSlot(SlotOfPosition(next) + 1));
+      limit = 4;
+    } else {
+      *call.next_slot = SlotOfPosition(next) + 1;
+      break;
+    }
+  }
+  call.reply.Integer(static_cast<int64_t>(sample.size() * (slot_width / width)));
 }
 
 void DatabaseSize(const Call& call) {
+  if (call.environment.slots) {
+    return CountKeysBySlot(call);
+  }
   KeyWalk walk(call);
   int64_t count = 0;
   for (int pages = 0;
@@ -145,9 +222,12 @@ absl::Status Flush(const Call& call, bool all_databases) {
       (!words.empty() && !IsKeyword(words[0], "sync") && !IsKeyword(words[0], "async"))) {
     return SyntaxError();
   }
-  const std::string begin = KeyAtPosition(all_databases ? 0 : call.database, 0);
+  all_databases &= !call.environment.slots;
+  const PositionRange range = PositionsOf(call.environment.slots);
+  const std::string begin = KeyAtPosition(all_databases ? 0 : call.database, range.begin);
+  // After a cutover the cursor may lie beyond this partition, which is then done.
   KeyWalk walk(call, call.cursor == nullptr ? begin : std::max(begin, *call.cursor),
-               KeyAtPosition(all_databases ? kDatabases - 1 : call.database, kPositions));
+               KeyAtPosition(all_databases ? kDatabases - 1 : call.database, range.end));
   do {
     for (const RecordPage::Entry& entry : walk.NextPage()) {
       call.environment.records->Remove(entry.key);
@@ -158,6 +238,7 @@ absl::Status Flush(const Call& call, bool all_databases) {
   }
   if (walk.done()) {
     call.reply.Ok();
+    GoOnInNextPartition(call);
   }
   return absl::OkStatus();
 }
@@ -166,13 +247,14 @@ absl::Status Flush(const Call& call, bool all_databases) {
 
 std::vector<CommandSpec> ScanCommands() {
   using enum CommandSpec::Flag;
+  constexpr uint16_t kWalks = kScans | kWalksSlots;
   return {
-      {"dbsize", 1, DatabaseSize, kReads, {}, kScans, "server"},
-      {"flushall", -1, Replying<Flush, true>, kWrites, {}, kScans, "server"},
-      {"flushdb", -1, Replying<Flush, false>, kWrites, {}, kScans, "server"},
-      {"keys", 2, ListKeys, kReads, {}, kScans},
-      {"randomkey", 1, RandomKey, kReads, {}, kScans},
-      {"scan", -2, Replying<Scan>, kReads, {}, kScans},
+      {"dbsize", 1, DatabaseSize, kReads, {}, kWalks, "server"},
+      {"flushall", -1, Replying<Flush, true>, kWrites, {}, kWalks, "server"},
+      {"flushdb", -1, Replying<Flush, false>, kWrites, {}, kWalks, "server"},
+      {"keys", 2, ListKeys, kReads, {}, kWalks},
+      {"randomkey", 1, RandomKey, kReads, {}, kWalks},
+      {"scan", -2, Replying<Scan>, kReads, {}, kWalks},
   };
 }
 

@@ -95,5 +95,77 @@ TEST_F(ScanCommandsTest, FlushesInBatchesAndSparesScripts) {
   EXPECT_EQ(records_.stored.size(), 1U);
 }
 
+// The records are those of a whole cluster, and a command sees one partition of them.
+class SlotWalkTest : public DialogueTest {
+ protected:
+  void Fill(const std::string& prefix, int keys) {
+    for (int i = 0; i < keys; ++i) {
+      records_.stored[StoredKeyInCluster(prefix + std::to_string(i))] = {.value = "s"};
+    }
+  }
+  std::string Walk(const std::string& line, SlotRange partition, uint32_t end = kRedisSlots) {
+    auto command = TestRecords::Message(WordsOf(line));
+    command.set_slot(partition.first);
+    command.set_slots_end(end);
+    records_.environment.slots = partition;
+    const std::string reply = OneLine(records_.RunMessage(command, &cursor_));
+    return records_.next_slot == 0 ? reply : reply + " then " + std::to_string(records_.next_slot);
+  }
+  double Count() {
+    double count = 0;
+    do {
+      count += std::stod(Walk("dbsize", {records_.next_slot, kRedisSlots}).substr(1));
+    } while (records_.next_slot != 0);
+    return count;
+  }
+
+  std::string cursor_;
+};
+
+TEST_F(SlotWalkTest, EndsWithThePartitionAndSaysWhereToGoOn) {
+  Fill("{b}", 1);  // slot 3300
+  Fill("{a}", 1);  // slot 15495
+  EXPECT_EQ(Walk("keys *", {0, 8192}), "*1 $4 {b}0 then 8192");
+  EXPECT_EQ(Walk("keys *", {0, 8192}, 3300), "*0");
+  EXPECT_EQ(Walk("dbsize", {0, 8192}), ":1 then 8192");
+  EXPECT_EQ(Walk("dbsize", {8192, kRedisSlots}), ":1");
+  EXPECT_EQ(Walk("randomkey", {0, 8192}), "$4 {b}0");
+  EXPECT_EQ(Walk("randomkey", {4096, 8192}), "$-1 then 8192");
+  EXPECT_EQ(Walk("scan 0", {0, 8192}), "*2 $15 140737488355328 *1 $4 {b}0");
+  EXPECT_EQ(Walk("scan 140737488355328", {8192, kRedisSlots}), "*2 $1 0 *1 $4 {a}0");
+  EXPECT_EQ(Walk("flushall now", {0, 8192}), "-ERR syntax error");
+  EXPECT_EQ(Walk("flushall", {0, 8192}), "+OK then 8192");
+  EXPECT_THAT(Exec({"flushall"}), ::testing::HasSubstr("not allowed in a MULTI"));
+  EXPECT_EQ(records_.stored.size(), 1U);
+}
+
+TEST_F(SlotWalkTest, FlushGoesOnAfterASplit) {
+  Fill("", 1500);
+  EXPECT_EQ(Walk("flushdb", {0, kRedisSlots}), "");
+  EXPECT_EQ(Walk("flushdb", {0, 8192}), "+OK then 8192");
+  EXPECT_EQ(Walk("flushdb", {8192, kRedisSlots}), "+OK");
+  EXPECT_TRUE(records_.stored.empty());
+}
+
+TEST_F(SlotWalkTest, RandomKeyReachesAllOfACrowdedSlot) {
+  Fill("{a}", 100);
+  std::set<std::string> seen;
+  for (int i = 0; i < 200; ++i) {
+    seen.insert(Walk("randomkey", {0, kRedisSlots}));
+  }
+  EXPECT_GT(seen.size(), 70U);
+}
+
+TEST_F(SlotWalkTest, EstimatesCrowdedSlotsWell) {
+  Fill("", 20'000);
+  EXPECT_EQ(Count(), 20'000);
+  Fill("{a}", 50'000);
+  EXPECT_NEAR(Count(), 70'000, 2000);
+  Fill("{b}", 50'000);
+  EXPECT_NEAR(Count(), 120'000, 3000);
+  records_.page_records_max = 1;
+  EXPECT_NEAR(Count(), 120'000, 18'000);
+}
+
 }  // namespace
 }  // namespace quorate::redis

@@ -2,16 +2,39 @@
 
 #include <algorithm>
 
+#include "common/redis_slot.h"
 #include "common/routing_key.h"
 #include "server/redis/packing.h"
 
 namespace quorate::redis {
+namespace {
+
+constexpr uint64_t kPositionsPerSlot = kPositions / kRedisSlots;
+
+}  // namespace
+
+uint32_t SlotOfName(std::string_view name) { return RedisSlotOf(name); }
+
+uint32_t SlotOfPosition(uint64_t position) {
+  return static_cast<uint32_t>(position / kPositionsPerSlot);
+}
+
+uint64_t FirstPositionOf(uint32_t slot) { return slot * kPositionsPerSlot; }
 
 std::string StoredKey(uint32_t database, std::string_view name) {
   std::string key = KeyAtPosition(database, RoutingHash(name) >> 16);
   key += name;
   return key;
 }
+
+std::string StoredKeyInCluster(std::string_view name) {
+  std::string key = KeyAtPosition(
+      0, FirstPositionOf(SlotOfName(name)) + (RoutingHash(name) >> (16 + kRedisSlotBits)));
+  key += name;
+  return key;
+}
+
+std::string KeyAtSlot(uint32_t slot) { return KeyAtPosition(0, FirstPositionOf(slot)); }
 
 std::string KeyAtPosition(uint32_t database, uint64_t position) {
   std::string key(kKeyPrefixBytes, kUserKeyKind);
@@ -40,10 +63,6 @@ std::string PageKey(std::string_view id, uint64_t number) {
   std::string key = kPageKind + std::string(id);
   PackOrdered(number, &key);
   return key;
-}
-
-std::string_view CollectionIdOf(std::string_view value) {
-  return value.empty() || value[0] == kStringType ? "" : Unpacker(value.substr(1)).Bytes();
 }
 
 }  // namespace quorate::redis

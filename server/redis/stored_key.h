@@ -13,7 +13,7 @@ namespace quorate::redis {
 inline constexpr char kUserKeyKind = 'k';
 inline constexpr char kScriptKind = 's';
 // A collection with pages has a random id, which follows these kinds. The value of its owner record
-// is the stored key of its header.
+// is the stored key of its header. In a cluster, the top bits of the id are that key's slot.
 inline constexpr char kOwnerKind = 'o';
 inline constexpr char kPageKind = 'p';
 inline constexpr size_t kCollectionIdBytes = 16;
@@ -31,7 +31,16 @@ inline constexpr char kSetType = 'e';
 inline constexpr char kSortedSetType = 'z';
 inline constexpr char kStreamType = 'x';
 
+// Returns the slot that Redis Cluster gives a key or a channel.
+[[nodiscard]] uint32_t SlotOfName(std::string_view name);
+// With routing = redis-cluster, the top bits of a position are the slot.
+[[nodiscard]] uint32_t SlotOfPosition(uint64_t position);
+[[nodiscard]] uint64_t FirstPositionOf(uint32_t slot);
+
 [[nodiscard]] std::string StoredKey(uint32_t database, std::string_view name);
+[[nodiscard]] std::string StoredKeyInCluster(std::string_view name);
+// Returns the lowest stored key of a slot. Requests are routed by it.
+[[nodiscard]] std::string KeyAtSlot(uint32_t slot);
 // Returns the lowest stored key at a position. kPositions gives the end of the database.
 [[nodiscard]] std::string KeyAtPosition(uint32_t database, uint64_t position);
 [[nodiscard]] uint64_t PositionOfKey(std::string_view stored_key);
@@ -40,8 +49,6 @@ inline constexpr char kStreamType = 'x';
 [[nodiscard]] std::string OwnerKey(std::string_view id);
 // Pages sort by their numbers, which begin at 1.
 [[nodiscard]] std::string PageKey(std::string_view id, uint64_t number);
-// Takes the value of a user's key. Returns nothing unless that is a collection with pages.
-[[nodiscard]] std::string_view CollectionIdOf(std::string_view value);
 
 }  // namespace quorate::redis
 

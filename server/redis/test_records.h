@@ -13,6 +13,7 @@
 #include "common/routing_key.h"
 #include "server/redis/command.h"
 #include "server/redis/records.h"
+#include "server/redis/stored_key.h"
 
 namespace quorate::redis {
 
@@ -73,7 +74,7 @@ class TestRecords final : public Records {
     auto before = stored;
     std::string out;
     ReplyWriter reply(&out, resp3);
-    RunCommand(environment, command, reply, cursor);
+    next_slot = RunCommand(environment, command, reply, cursor);
     if (!status().ok()) {
       stored = std::move(before);
       out.clear();
@@ -90,6 +91,9 @@ class TestRecords final : public Records {
     internal::v1::RedisCommand command;
     command.mutable_arguments()->Add(arguments.begin(), arguments.end());
     command.set_database(database);
+    ForEachKey(command, [&](const auto& /*spec*/, uint32_t /*database*/, std::string_view name) {
+      command.set_slot(SlotOfName(name));
+    });
     return command;
   }
   void AdvanceUs(int64_t us) {
@@ -104,6 +108,7 @@ class TestRecords final : public Records {
                           .wall_us = 1'700'000'000'000'000,
                           .value_bytes_max = size_t{1} << 20};
   bool resp3 = false;
+  uint32_t next_slot = 0;  // of the last command
   int64_t checks_until_caller_goes = INT64_MAX;
   size_t page_records_max = SIZE_MAX;
   std::map<std::string, Record, std::less<>> stored;

@@ -8,11 +8,32 @@
 #include "server/redis/stored_key.h"
 
 namespace quorate::redis {
+namespace {
+
+// A key of another slot may be in this partition today, but not after the next repartitioning.
+std::string StoredKeyFor(const Environment& environment, uint32_t database, std::string_view name) {
+  if (!environment.slots) {
+    return StoredKey(database, name);
+  }
+  std::string stored = StoredKeyInCluster(name);
+  const uint32_t slot = SlotOfPosition(PositionOfKey(stored));
+  if (database != 0) {
+    environment.records->ExceedLimit("ERR a cluster has only database 0; nothing was changed");
+  } else if (slot != environment.slots->first) {
+    environment.records->ExceedLimit(fmt::format(
+        "CROSSSLOT the command runs in slot {}, and used a key of slot {}; nothing was changed. "
+        "Pass a script's keys in KEYS, and give them one {{hash tag}}",
+        environment.slots->first, slot));
+  }
+  return stored;
+}
+
+}  // namespace
 
 UserKey::UserKey(const Environment& environment, uint32_t database, std::string_view name)
     : environment_(environment),
       name_bytes_(name.size()),
-      stored_(name.size() > kKeyNameBytesMax ? "" : StoredKey(database, name)) {}
+      stored_(name.size() > kKeyNameBytesMax ? "" : StoredKeyFor(environment, database, name)) {}
 
 const Record* UserKey::Find(Lookup lookup) const {
   const Record* record = stored_.empty() ? nullptr : environment_.records->Find(stored_, lookup);

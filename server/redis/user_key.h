@@ -22,6 +22,7 @@ class UserKey {
       : UserKey(call.environment, call.database, call.arguments[argument]) {}
 
   [[nodiscard]] const Environment& environment() const { return environment_; }
+  [[nodiscard]] const std::string& stored() const { return stored_; }
 
   // These return null if the key is absent. The pointer is valid until any key is used again.
   [[nodiscard]] const Record* Find(Lookup lookup) const;

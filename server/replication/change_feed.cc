@@ -10,11 +10,16 @@ namespace {
 constexpr size_t kRowOverhead = 128;
 // Rows that a reader takes each time that it has the lock.
 constexpr size_t kRowsAtOnce = 64;
+// A gap closes all subscribers of a node, so a polled partition keeps this many times as much.
+constexpr size_t kWantedMessagesFactor = 8;
 
 size_t BytesOfRow(const internal::v1::ChangeRow& row) {
   size_t bytes = kRowOverhead;
   for (const auto& change : row.changes()) {
     bytes += kRowOverhead + change.key().size() + change.value().size();
+  }
+  for (const auto& message : row.messages()) {
+    bytes += kRowOverhead + message.channel().size() + message.payload().size();
   }
   return bytes;
 }
@@ -23,17 +28,19 @@ size_t BytesOfRow(const internal::v1::ChangeRow& row) {
 
 void ChangeFeed::Want(GroupId group) {
   const MutexLock lock(&mutex_);
-  partitions_.try_emplace(group);
+  wanted_.insert(group);
   any_wanted_ = true;
 }
 
 void ChangeFeed::Drop(GroupId group) {
   const MutexLock lock(&mutex_);
-  if (const auto found = partitions_.find(group); found != partitions_.end()) {
+  if (const auto found = partitions_.find(group);
+      found != partitions_.end() && !found->second.head.value_or(FeedHead()).has_effects) {
     bytes_ -= found->second.bytes;
     partitions_.erase(found);
   }
-  any_wanted_ = !partitions_.empty();
+  wanted_.erase(group);
+  any_wanted_ = !wanted_.empty();
 }
 
 bool ChangeFeed::IsWanted(GroupId group) const {
@@ -41,7 +48,7 @@ bool ChangeFeed::IsWanted(GroupId group) const {
     return false;
   }
   const MutexLock lock(&mutex_);
-  return partitions_.contains(group);
+  return wanted_.contains(group);
 }
 
 void ChangeFeed::Publish(std::vector<Update> updates) {
@@ -50,8 +57,9 @@ void ChangeFeed::Publish(std::vector<Update> updates) {
     const MutexLock lock(&mutex_);
     const bool notified = !moved_.empty();
     for (Update& each : updates) {
-      if (const auto found = partitions_.find(each.group); found != partitions_.end()) {
-        Add(std::move(each), &found->second);
+      if (each.head.has_effects || wanted_.contains(each.group)) {
+        Partition* const partition = &partitions_[each.group];
+        Add(std::move(each), partition);
       }
     }
     if (bytes_ > bytes_max_) {
@@ -73,7 +81,11 @@ void ChangeFeed::Add(Update update, Partition* partition) {
     bytes_ -= partition->bytes;
     *partition = {.after_stamp = update.after_stamp};
   }
-  if (!follows || last.stamp != update.head.stamp) {
+  if (update.head.has_effects && !update.had_effects) {
+    partition->after_stamp = 0;  // where the watches that follow a cutover begin
+  }
+  const bool wanted = wanted_.contains(update.group);
+  if (wanted && (!follows || last.stamp != update.head.stamp)) {
     moved_.insert(update.group);
   }
   partition->head = update.head;
@@ -84,9 +96,10 @@ void ChangeFeed::Add(Update update, Partition* partition) {
     partition->bytes += bytes;
     bytes_ += bytes;
   }
+  const size_t most = bytes_each_ * (wanted && update.head.has_effects ? kWantedMessagesFactor : 1);
   while (!partition->rows.empty() &&
-         partition->rows.front().row->stamp() <= partition->seen_stamp &&
-         partition->bytes - partition->rows.front().bytes > bytes_each_) {
+         (!wanted || partition->rows.front().row->stamp() <= partition->seen_stamp) &&
+         partition->bytes - partition->rows.front().bytes > most) {
     DropOldest(partition);
   }
 }

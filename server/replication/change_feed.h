@@ -26,11 +26,16 @@ struct FeedHead {
   // The store has the change history after this stamp. Unset if the replica keeps none.
   std::optional<uint64_t> history_after{};
   bool fenced = false;  // new partitions may have later writes
+  // It has applied effects of Redis commands. Before that, it has no messages.
+  bool has_effects = false;
 };
 
 // Buffers the recent changes of watched partitions in memory, so that the apply loop never waits
 // for a watcher. All watchers of a partition share its rows. The oldest are dropped when it is
 // full.
+//
+// The rows of a partition with effects are its messages instead. Every replica collects them even
+// if nobody wants them yet, so that subscribers can go on there.
 //
 // Invariant: a partition's rows are all its changes between its `after_stamp` and its head. The
 // node owns the feed. Thread-safe.
@@ -43,6 +48,7 @@ class ChangeFeed {
     uint64_t after_stamp = 0;  // `rows` are all changes between this and the head
     FeedHead head{};
     std::vector<Row> rows{};
+    bool had_effects = false;  // at `after_stamp`
   };
 
   // A partition may exceed `bytes_each` by its oldest row, so that a row of any size fits, and by
@@ -100,6 +106,7 @@ class ChangeFeed {
   std::atomic<bool> any_wanted_{false};  // spares the apply loop the lock
   mutable Mutex mutex_;
   std::map<GroupId, Partition> partitions_ ABSL_GUARDED_BY(mutex_);
+  std::set<GroupId> wanted_ ABSL_GUARDED_BY(mutex_);
   std::set<GroupId> moved_ ABSL_GUARDED_BY(mutex_);
   size_t bytes_ ABSL_GUARDED_BY(mutex_) = 0;
   uint64_t published_ ABSL_GUARDED_BY(mutex_) = 0;  // the total bytes ever published

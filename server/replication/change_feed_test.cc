@@ -101,5 +101,29 @@ TEST_F(ChangeFeedTest, TellsOnceUntilTheNewsAreTaken) {
   EXPECT_EQ(told_, 2);
 }
 
+TEST_F(ChangeFeedTest, KeepsTheLatestMessagesThoughNobodyWantsThem) {
+  const auto publish = [this](uint64_t stamp) {
+    auto row = std::make_shared<internal::v1::ChangeRow>();
+    row->set_stamp(stamp);
+    row->add_messages()->set_payload(std::string(10'000, 'm'));
+    feed_.Publish({{.group = kOne,
+                    .after_stamp = stamp - 1,
+                    .head = {.era = 1, .stamp = stamp, .has_effects = true},
+                    .rows = {row},
+                    .had_effects = stamp > 10}});
+  };
+  feed_.Drop(kOne);
+  publish(10);
+  feed_.Want(kOne);
+  feed_.Drop(kOne);
+  EXPECT_EQ(Read(kOne, 0, 10), Stamps{10}) << "there are none before the first effects";
+  for (uint64_t stamp = 11; stamp <= 21; ++stamp) {
+    publish(stamp);
+  }
+  EXPECT_EQ(Read(kOne, 10, 21), std::nullopt);
+  EXPECT_EQ(Read(kOne, 19, 21), (Stamps{20, 21}));
+  EXPECT_EQ(told_, 0);
+}
+
 }  // namespace
 }  // namespace quorate

@@ -11,6 +11,7 @@
 #include "server/redis/execution/executors.h"
 #include "server/replication/applying/deduplication_table.h"
 #include "server/service/key_value_service.h"
+#include "server/service/redis_routing.h"
 
 namespace quorate {
 
@@ -19,9 +20,9 @@ using internal::v1::ExecuteRequest;
 absl::StatusOr<NodeKeyValueService::Admitted> NodeKeyValueService::AdmitCommands(
     const CallContext& call, const ExecuteRequest& request) const {
   const kv::v1::RequestHeader& header = request.header();
-  if (request.commands().empty() ||
+  if (request.commands().empty() || request.commands(0).slot() >= kRedisSlots ||
       (header.has_request_id() && !DeduplicationTable::IsValid(header.request_id()))) {
-    return InvalidField("commands", "are missing, or their request id is malformed");
+    return InvalidField("commands", "are missing, or their slot or request id is malformed");
   }
   Admitted admitted;
   admitted.deadline = call.deadline;
@@ -36,7 +37,8 @@ absl::StatusOr<NodeKeyValueService::Admitted> NodeKeyValueService::AdmitCommands
         kv::v1::REASON_STALE_EPOCH, kv::v1::OUTCOME_NOT_DONE,
         fmt::format("{} was created again without routing = redis", header.keyspace()));
   }
-  ASSIGN_OR_RETURN(admitted.placement, RouteKey(*admitted.view, **keyspace, header, ""));
+  ASSIGN_OR_RETURN(admitted.placement,
+                   RouteKey(*admitted.view, **keyspace, header, KeyToRoute(request)));
   RETURN_IF_ERROR(ReservePartitionShare(call.ticket, admitted.group()));
   return admitted;
 }
@@ -59,6 +61,11 @@ void NodeKeyValueService::Handle(const CallContext& call, const ExecuteRequest& 
       .allows_scripts = policy.scripts() == kv::v1::SCRIPT_USE_ON,
       .is_cache = IsCache(policy),
       .done = std::move(reply)};
+  if (IsRedisCluster(policy)) {
+    const uint32_t partition = admitted->placement->partition();
+    execution.slots = {FirstSlotOf(partition, policy.partitions()),
+                       FirstSlotOf(partition + 1, policy.partitions())};
+  }
   const bool is_bounded = policy.read() == kv::v1::READ_MODE_BOUNDED;
   // Redis clients have no session tokens, so read = session is linearizable for them.
   if ((!is_bounded && policy.read() != kv::v1::READ_MODE_ANY) ||

@@ -9,6 +9,7 @@
 #include "proto/error_detail.h"
 #include "proto/keyspace_load.h"
 #include "server/cluster/state/keyspace_policy.h"
+#include "server/redis/stored_key.h"
 
 namespace quorate {
 namespace {
@@ -50,8 +51,11 @@ void LoadTracker::AddOperation(const kv::v1::Keyspace& keyspace,
   if (!key) {
     return;
   }
-  const uint32_t partition =
-      PartitionOfKey(*key, RoutingRuleOf(keyspace), keyspace.policy().partitions());
+  const uint32_t partitions = keyspace.policy().partitions();
+  // A Redis client's key comes as its name, not as it is stored.
+  const uint32_t partition = IsRedisCluster(keyspace.policy())
+                                 ? PartitionOfSlot(redis::SlotOfName(*key), partitions)
+                                 : PartitionOfKey(*key, RoutingRuleOf(keyspace), partitions);
   Count(sample, &(*counts.load.mutable_partitions())[partition]);
   const uint64_t hash = RoutingHash(*key);
   auto found =

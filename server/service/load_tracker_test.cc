@@ -39,6 +39,12 @@ TEST_F(LoadTrackerTest, FindsALateKeyWithThreePercentInBoundedMemory) {
   EXPECT_EQ(hot->rates().writes(), 625);
 }
 
+TEST_F(LoadTrackerTest, PlacesARedisKeyByItsSlot) {
+  keyspace_.mutable_policy()->set_routing(kv::v1::ROUTING_REDIS_CLUSTER);
+  tracker_.AddOperation(keyspace_, "a", {});  // slot 15495
+  EXPECT_EQ(Load().keys(0).partition(), 3U);
+}
+
 TEST_F(LoadTrackerTest, AnEvenLoadHasNoBusyKey) {
   for (int i = 0; i < 1000; ++i) {
     tracker_.AddOperation(keyspace_, std::to_string(i), {.weight = 500});

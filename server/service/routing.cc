@@ -67,10 +67,12 @@ absl::StatusOr<const kv::v1::Keyspace*> RequireKeyspace(const ClusterView& view,
 
 absl::Status RequireNative(std::string_view field, const kv::v1::Keyspace& keyspace) {
   return IsRedis(keyspace.policy())
-             ? InvalidField(std::string(field),
-                            fmt::format("{} has routing = redis, so it serves only Redis clients: "
-                                        "connect one to the port of kvd --resp",
-                                        keyspace.name()))
+             ? InvalidField(
+                   std::string(field),
+                   fmt::format("{} has routing = redis{}, so it serves only Redis clients: "
+                               "connect one to the port of kvd --resp",
+                               keyspace.name(),
+                               IsRedisCluster(keyspace.policy()) ? "-cluster" : ""))
              : absl::OkStatus();
 }
 

@@ -75,11 +75,16 @@ absl::StatusOr<uint64_t> NodeWatchService::Open(const kv::v1::WatchRequest& requ
     }
   }
   const ClusterView& view = **served;
-  const auto keyspace = KeyspaceOfRequest(view, request.header());
+  const auto keyspace = events_ == Events::kMessages
+                            ? RequireKeyspace(view, request.header().keyspace())
+                            : KeyspaceOfRequest(view, request.header());
   if (!keyspace.ok()) {
     return context_->UnlessStale(keyspace.status(), view);
   }
   RETURN_IF_ERROR(RequireWatches(view, **keyspace));
+  if (events_ == Events::kMessages) {
+    return watches_->Open(PlanMessages(**keyspace));
+  }
   auto plan = PlanWatch(view.state().cluster_id(), **keyspace, request);
   return plan.ok() ? watches_->Open(*std::move(plan)) : plan.status();
 }

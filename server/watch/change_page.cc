@@ -29,7 +29,7 @@ bool IsWatchedKey(const ChangesRequest& request, std::string_view key) {
 
 bool Concerns(const ChangeRow::Change& change, const ChangesRequest& request) {
   const WatchCursor& cursor = request.cursor();
-  return change.kind() != kv::v1::WATCH_EVENT_KIND_UNSPECIFIED &&
+  return !request.messages() && change.kind() != kv::v1::WATCH_EVENT_KIND_UNSPECIFIED &&
          IsWatchedKey(request, change.key()) &&
          (cursor.phase() != WatchCursor::PHASE_PAGES || change.key() < cursor.next_key());
 }
@@ -70,6 +70,9 @@ bool ChangePage::Add(const ChangeRow& row) {
           kEventOverhead + change.key().size() + (request_.keys_only() ? 0 : change.value().size());
     }
   }
+  for (const auto& message : row.messages()) {
+    bytes += kEventOverhead + message.channel().size() + message.payload().size();
+  }
   const bool comes_anyway = bytes_ == 0 && request_.manner() == ChangesRequest::MANNER_FETCH;
   if (bytes != 0 && bytes_ + bytes > request_.bytes_max() && !comes_anyway) {
     response_.set_more(true);
@@ -88,6 +91,11 @@ bool ChangePage::Add(const ChangeRow& row) {
     }
     const uint64_t stamp = change.stamp() != 0 ? change.stamp() : row.stamp();
     event->set_version(Version::Make(request_.cursor().era(), stamp).ToBytes());
+  }
+  for (const auto& message : row.messages()) {
+    kv::v1::WatchEvent* const event = response_.add_events();
+    event->set_key(message.channel());
+    event->set_value(message.payload());
   }
   response_.mutable_cursor()->set_stamp(row.stamp());
   return true;

@@ -146,7 +146,8 @@ void ChangeServer::OnProof(GroupId group, const absl::Status& proof) {
     poll->proven = proof.ok();
     if (proof.ok()) {
       Step(std::move(poll));
-    } else if (gives_up && poll->request.cursor().phase() == WatchCursor::PHASE_CHANGES) {
+    } else if (gives_up && !poll->request.messages() &&
+               poll->request.cursor().phase() == WatchCursor::PHASE_CHANGES) {
       Answer(std::move(poll), EndedAs(ChangesResponse::RESULT_GAP));
     } else {
       Refuse(std::move(poll), kUnproven);
@@ -210,11 +211,17 @@ void ChangeServer::ReadChanges(OwnedPoll poll, const FeedHead& head) {
   // The store is a moment ahead of the feed.
   const uint64_t through = keys ? std::min(keys->stamp, head.stamp) : head.stamp;
   ChangePage page(&request);
-  if (parts_.feed->Read(GroupOfPoll(*poll), head.era, after, through,
+  if ((request.messages() && !head.has_effects) ||
+      parts_.feed->Read(GroupOfPoll(*poll), head.era, after, through,
                         [&page](const ChangeFeed::Row& row) { return page.Add(*row); })) {
     ChangesResponse changes = std::move(page).Through(through);
+    // This needs no proof, so a replica that has moved away can lead up to where the new ones
+    // begin.
+    if (request.messages() && request.manner() == ChangesRequest::MANNER_PROBE && through > after) {
+      changes.set_more(true);
+    }
     OnChanges(std::move(poll), std::move(changes));
-  } else if (head.history_after.value_or(UINT64_MAX) > after) {
+  } else if (request.messages() || head.history_after.value_or(UINT64_MAX) > after) {
     Answer(std::move(poll), EndedAs(ChangesResponse::RESULT_GAP));
   } else if (request.manner() != ChangesRequest::MANNER_FETCH) {
     ChangesResponse unread = StayingAt(request, /*more=*/true);

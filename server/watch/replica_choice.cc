@@ -25,6 +25,17 @@ NodeId ReplicaChoice::Next(const kv::v1::PartitionPlacement& placement, NodeId s
   return best;
 }
 
+NodeId ReplicaChoice::NextForMessages(const kv::v1::PartitionPlacement& placement, NodeId self,
+                                      absl::FunctionRef<bool(NodeId)> seems_alive,
+                                      NodeId leader) const {
+  const NodeId leading =
+      Next(placement, self, [&](NodeId node) { return node == leader && seems_alive(node); });
+  const NodeId next = leading.IsZero() ? Next(placement, self, seems_alive) : leading;
+  const bool asks_last =
+      next.IsZero() && gaps_ != 0 && std::ranges::count(failed_, last_) == 0 && seems_alive(last_);
+  return asks_last ? last_ : next;
+}
+
 void ReplicaChoice::Failed(NodeId node, bool gap) {
   failed_.push_back(node);
   gaps_ += gap ? 1 : 0;

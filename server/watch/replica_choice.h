@@ -25,6 +25,11 @@ class ReplicaChoice {
   // Returns the node to poll, or zero if this round has tried them all.
   [[nodiscard]] NodeId Next(const kv::v1::PartitionPlacement& placement, NodeId self,
                             absl::FunctionRef<bool(NodeId)> seems_alive) const;
+  // The same for messages, which every replica keeps. The leader has them first. If the replicas
+  // are all too new, the one that served last may still have them, even after it has moved away.
+  [[nodiscard]] NodeId NextForMessages(const kv::v1::PartitionPlacement& placement, NodeId self,
+                                       absl::FunctionRef<bool(NodeId)> seems_alive,
+                                       NodeId leader) const;
   void Served(NodeId node) {
     *this = {};
     last_ = node;

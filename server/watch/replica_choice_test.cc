@@ -62,5 +62,15 @@ TEST_F(ReplicaChoiceTest, PatienceBeginsWithTheGapAndIsLongerForWhoServedLast) {
   EXPECT_EQ(Round(12 * kWatchGracePeriod, NodeId(3)), Verdict::kGap);
 }
 
+TEST_F(ReplicaChoiceTest, ForMessagesAsksTheLeaderFirstAndAFormerReplicaLast) {
+  choice_.Served(NodeId(9));
+  for (const uint64_t node : {3, 2, 1, 9, 0}) {
+    EXPECT_EQ(choice_.NextForMessages(
+                  placement_, NodeId(2), [](NodeId) { return true; }, NodeId(3)),
+              NodeId(node));
+    choice_.Failed(NodeId(node), /*gap=*/true);
+  }
+}
+
 }  // namespace
 }  // namespace quorate

@@ -69,6 +69,9 @@ std::vector<OwnedPoll> WaitingPolls::TakeAffected(const ChangeFeed& feed, GroupI
     for (const auto& change : row->changes()) {
       keys.emplace_back(change.key());
     }
+    if (!row->messages().empty()) {
+      keys.emplace_back();  // a poll for messages covers all keys
+    }
     return true;
   };
   if (head.era != era_ || head.stamp < checked_ ||

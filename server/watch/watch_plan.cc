@@ -93,4 +93,15 @@ absl::StatusOr<WatchPlan> PlanWatch(std::string_view cluster_id, const kv::v1::K
   return plan;
 }
 
+WatchPlan PlanMessages(const kv::v1::Keyspace& keyspace) {
+  WatchPlan plan{.keyspace = keyspace.name(),
+                 .token = {.keyspace_id = keyspace.keyspace_id()},
+                 .fail_on_gap = true};
+  plan.poll.set_messages(true);
+  WatchCursor first;
+  first.set_phase(WatchCursor::PHASE_NOW);
+  plan.StartIn(keyspace, first);
+  return plan;
+}
+
 }  // namespace quorate

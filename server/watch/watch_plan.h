@@ -35,6 +35,8 @@ struct WatchPlan {
 [[nodiscard]] absl::StatusOr<WatchPlan> PlanWatch(std::string_view cluster_id,
                                                   const kv::v1::Keyspace& keyspace,
                                                   const kv::v1::WatchRequest& request);
+// Plans the watch for all later messages of a Redis keyspace.
+[[nodiscard]] WatchPlan PlanMessages(const kv::v1::Keyspace& keyspace);
 
 }  // namespace quorate
 

@@ -178,8 +178,7 @@ bool Watcher::Poll(const ClusterView& view, const kv::v1::Keyspace& keyspace, si
   const kv::v1::PartitionPlacement& placement =
       keyspace.partitions(static_cast<int>(plan_.first_partition + lane));
   Lane& own = lanes_[lane];
-  const NodeId node = own.choice.Next(
-      placement, view.self(), [this](NodeId each) { return context_.liveness->SeemsAlive(each); });
+  const NodeId node = Choose(placement, view.self(), &own);
   if (node.IsZero()) {
     EndRound(lane);
     return true;
@@ -202,15 +201,45 @@ bool Watcher::Poll(const ClusterView& view, const kv::v1::Keyspace& keyspace, si
   request.set_era(EraOf(keyspace, placement));
   *request.mutable_cursor() = plan_.token.cursors[lane];
   request.set_manner(own.manner);
-  request.set_bytes_max(static_cast<uint32_t>(
-      fetches ? context_.page_bytes
-              : std::min(kSmallAnswerBytes, context_.page_bytes / lanes_.size())));
+  request.set_bytes_max(static_cast<uint32_t>(AnswerBytesMax(fetches)));
   own.asked = node;
   own.asked_at = context_.clock->Now();
   own.call = context_.client->Ask(node, std::move(request), [this, lane](ChangesResponse answer) {
     OnAnswer(lane, std::move(answer));
   });
   return true;
+}
+
+NodeId Watcher::Choose(const kv::v1::PartitionPlacement& placement, NodeId self, Lane* lane) const {
+  const auto seems_alive = [this](NodeId node) { return context_.liveness->SeemsAlive(node); };
+  if (!plan_.poll.messages()) {
+    return lane->choice.Next(placement, self, seems_alive);
+  }
+  lane->group = GroupId(placement.group_id());
+  lane->leader = context_.leader_of(lane->group);
+  return lane->choice.NextForMessages(placement, self, seems_alive, lane->leader);
+}
+
+size_t Watcher::AnswerBytesMax(bool fetches) const {
+  const size_t share = context_.page_bytes / lanes_.size();
+  // A node has only one watch for a keyspace's messages, which must keep up with all publishers.
+  if (plan_.poll.messages()) {
+    return fetches ? std::max(context_.page_bytes, kLanesAtOnce * share) : share;
+  }
+  return fetches ? context_.page_bytes : std::min(kSmallAnswerBytes, share);
+}
+
+// An election shows that a node has died sooner than its silence does.
+void Watcher::FollowLeaders() {
+  for (size_t i = 0; plan_.poll.messages() && i < lanes_.size(); ++i) {
+    Lane& lane = lanes_[i];
+    const NodeId leader = lane.asked.IsZero() ? lane.leader : context_.leader_of(lane.group);
+    if (std::exchange(lane.leader, leader) != leader && !leader.IsZero()) {
+      context_.client->Forget(lane.call);
+      ClosePoll(&lane);
+      QueueAfterFailure(i);
+    }
+  }
 }
 
 void Watcher::AwaitTurn(NodeId node) {
@@ -269,7 +298,8 @@ void Watcher::EndRound(size_t lane) {
     return;
   }
   stalled_ += std::exchange(own.stalled, true) ? 0 : 1;
-  if (stalled_ == lanes_.size()) {
+  // Subscribers cannot resume on another node, so their port decides how long they wait.
+  if (plan_.poll.messages() ? !plan_.token.ready : stalled_ == lanes_.size()) {
     ended_ = WatchError(
         kv::v1::REASON_TOO_STALE,
         fmt::format("no replica serves the watch for this node ({}); resume on another node",
@@ -309,6 +339,7 @@ void Watcher::StopPaging(Lane* lane) {
 
 void Watcher::Tick(MonotonicTime now) {
   LeaveMovedReplicas();
+  FollowLeaders();
   for (size_t i = 0; i < lanes_.size(); ++i) {
     Lane& lane = lanes_[i];
     if (lane.asked.IsZero() || now - lane.asked_at <= kWatchTick) {
@@ -404,9 +435,12 @@ void Watcher::Take(size_t lane, ChangesResponse answer) {
 void Watcher::Reset(const kv::v1::Keyspace& keyspace) {
   context_.resets->Add();
   if (plan_.fail_on_gap) {
-    ended_ = WatchError(kv::v1::REASON_CHANGES_GONE,
-                        "changes that the watch has not sent are no longer kept: start again, "
-                        "without a token; the keyspace setting `changes` keeps them for longer");
+    ended_ =
+        WatchError(kv::v1::REASON_CHANGES_GONE,
+                   plan_.poll.messages()
+                       ? "no replica has the messages that this node has missed"
+                       : "changes that the watch has not sent are no longer kept: start again, "
+                         "without a token; the keyspace setting `changes` keeps them for longer");
     return;
   }
   plan_.token.ready = false;

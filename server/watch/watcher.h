@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <memory>
 #include <string>
 #include <vector>
@@ -34,7 +35,8 @@ struct WatcherContext {
   size_t page_bytes;
   Counter* events;
   Counter* resets;
-  std::atomic<size_t>* weight;  // of all watchers
+  std::atomic<size_t>* weight;                 // of all watchers
+  std::function<NodeId(GroupId)> leader_of{};  // zero: unknown
 };
 
 // Serves one client's watch: polls its partitions and merges their responses into one stream.
@@ -72,6 +74,9 @@ class Watcher : public std::enable_shared_from_this<Watcher> {
     Manner manner = internal::v1::ChangesRequest::MANNER_PROBE;  // of the open poll, or the next
     NodeId asked{};                                              // zero: no poll is open
     uint64_t call = 0;
+    // For messages: the partition, and its leader when the poll was sent.
+    GroupId group{};
+    NodeId leader{};
     MonotonicTime asked_at{};
     // The size of a response that exceeded the budget. The next poll reserves it beforehand.
     size_t needed_bytes = 0;
@@ -90,6 +95,9 @@ class Watcher : public std::enable_shared_from_this<Watcher> {
   void PollLanes(const ClusterView& view, const kv::v1::Keyspace& keyspace);
   // Returns false if the node has no free fetch slot. The caller must then queue the lane again.
   bool Poll(const ClusterView& view, const kv::v1::Keyspace& keyspace, size_t lane);
+  NodeId Choose(const kv::v1::PartitionPlacement& placement, NodeId self, Lane* lane) const;
+  [[nodiscard]] size_t AnswerBytesMax(bool fetches) const;
+  void FollowLeaders();
   void AwaitTurn(NodeId node);
   void LeaveMovedReplicas();
   void EndRound(size_t lane);

@@ -92,6 +92,7 @@ class WatcherTest : public ::testing::Test, public ChangeClient {
   WatchBudget budget_{400'000};
   Counter events_;
   Counter resets_;
+  NodeId leader_;
   std::atomic<size_t> weight_{0};
   const WatcherContext context_{.clock = &time_,
                                 .loop = GatedLoop(&loop_),
@@ -102,7 +103,8 @@ class WatcherTest : public ::testing::Test, public ChangeClient {
                                 .page_bytes = kPageBytes,
                                 .events = &events_,
                                 .resets = &resets_,
-                                .weight = &weight_};
+                                .weight = &weight_,
+                                .leader_of = [this](GroupId) { return leader_; }};
   uint64_t asked_ = 0;
   std::map<uint64_t, std::pair<ChangesRequest, Done>> polls_;
   std::optional<absl::StatusOr<kv::v1::WatchResponse>> message_;
@@ -232,6 +234,25 @@ TEST_F(WatcherTest, APollFollowsItsReplicaToAnotherNode) {
   time_.RunDue();
   EXPECT_EQ(asked_, kPartitions + 1);
   EXPECT_EQ(polls_.rbegin()->second.first.group_id(), 6u);
+}
+
+TEST_F(WatcherTest, MessagesArePolledAgainAfterAnElectionAndEndAtAGap) {
+  const auto watcher =
+      std::make_shared<Watcher>(&context_, PlanMessages(*view_.Get()->keyspace("k")));
+  Next(*watcher);
+  AnswerAll();
+  EXPECT_EQ(Next(*watcher), "READY ");
+  Next(*watcher);
+  const uint64_t asked = asked_;
+  leader_ = NodeId(2);
+  for (int ticks = 0; ticks < 2; ++ticks) {
+    watcher->Tick(time_.Now());
+    time_.RunDue();
+    EXPECT_EQ(asked_, asked + kPartitions);
+    EXPECT_EQ(polls_.size(), kPartitions);
+  }
+  Answer(0, /*more=*/false, ChangesResponse::RESULT_GAP);
+  EXPECT_EQ(Told(), "error");
 }
 
 }  // namespace

@@ -5,6 +5,7 @@
 
 #include "fmt/format.h"
 #include "proto/error_detail.h"
+#include "server/replication/replica_host.h"
 
 namespace quorate {
 namespace {
@@ -46,7 +47,12 @@ Watches::Watches(const Runtime& runtime, const Parts& parts, const WatchLimits& 
                .resets = &runtime.metrics->GetCounter(
                    {.name = "quorate_watch_resets_total",
                     .help = "Times that a watch was reset, or ended, for missing changes."}),
-               .weight = &weight_},
+               .weight = &weight_,
+               .leader_of =
+                   [host = parts.host, remote = parts.leader_of](GroupId group) {
+                     const NodeId leader = host->LeaderOf(group);
+                     return leader.IsZero() && remote ? remote(group) : leader;
+                   }},
       memory_metric_(runtime.metrics->AddCollector(
           {.name = "quorate_watch_memory_bytes",
            .help = "Memory held by the change cache and by events not yet sent to watchers.",

@@ -3,6 +3,7 @@
 
 #include <atomic>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 
@@ -30,6 +31,8 @@ class Watches {
     const Liveness* liveness;
     const DiskSpace* space = nullptr;
     uint64_t nonce;  // identifies this run of the node
+    // Where to poll for messages. Without it, only the leaders of local replicas are known.
+    std::function<NodeId(GroupId)> leader_of{};
   };
   Watches(const Runtime& runtime, const Parts& parts, const WatchLimits& limits);
   ~Watches() { Stop(); }

@@ -38,7 +38,10 @@ void TrySession(fuzz::FuzzInput input) {
     replies += is_parsers ? 0 : 1;
   }
   const Port::Metrics& metrics = test.port.metrics();
-  QUORATE_CHECK(replies == metrics.commands.value());
+  // SUBSCRIBE and UNSUBSCRIBE answer once for each channel.
+  QUORATE_CHECK(output.find("subscribe") == std::string::npos
+                    ? replies == metrics.commands.value()
+                    : replies >= metrics.commands.value());
   test.session = nullptr;
   QUORATE_CHECK(metrics.input_bytes.value() == 0 && metrics.output_bytes.value() == 0);
 }

@@ -10,18 +10,20 @@ import unittest
 import cluster
 import wired
 from cluster import DONE, PATIENCE_S, ClusterTest, wait_until
+from resp_client import Client, Error
 
 DISK_BYTES = 135_000_000
 needs_namespace = unittest.skipUnless(wired.is_inside(), "missing capability: network-namespaces")
 
 
 class PressureTest(ClusterTest):
-    def start_on_small_disks(self, count):
+    def start_on_small_disks(self, count, size=DISK_BYTES):
         nodes = self.new_cluster(count)
+        nodes.enable_resp()
         for number, node in enumerate(nodes.nodes):
             node.data_dir = os.path.join(nodes.folder, f"disk{number}")
             os.mkdir(node.data_dir)
-            subprocess.run(["mount", "-t", "tmpfs", "-o", f"size={DISK_BYTES}", "none", node.data_dir], check=True)
+            subprocess.run(["mount", "-t", "tmpfs", "-o", f"size={size}", "none", node.data_dir], check=True)
             self.addCleanup(subprocess.run, ["umount", "--lazy", node.data_dir], check=True)
         nodes.start_and_init()
         nodes.create_keyspace("config", "--partitions", "1")
@@ -53,6 +55,31 @@ class PressureTest(ClusterTest):
         wait_until(lambda: nodes.kvctl("put", "config", "a", "2").code == DONE, PATIENCE_S, "values are taken")
         for node in nodes.nodes:
             self.assertNotIn("No space left", node.log())
+
+    @needs_namespace
+    def test_a_redis_queue_that_has_filled_the_disk_drains(self):
+        nodes = self.start_on_small_disks(1, size=32 << 20)
+        nodes.create_keyspace("redis", "--routing", "redis")
+        client = self.enterContext(Client(nodes.nodes[0].resp_port))
+        pushed: list[bytes] = []
+        popped: list[bytes] = []
+
+        def push():
+            jobs = [os.urandom(4000) for _ in range(25)]
+            reply = client.call("RPUSH", "jobs", *jobs)
+            pushed.extend([] if isinstance(reply, Error) else jobs)
+            return reply.code if isinstance(reply, Error) else "OK"
+
+        def drain():
+            while isinstance(reply := client.call("LPOP", "jobs", 10), list):
+                popped.extend(reply)
+            return reply is None
+
+        self.assertIn("OOM", (push() for _ in range(1000)))
+        wait_until(drain, 3 * PATIENCE_S, "the queue is empty")
+        self.assertTrue(popped == pushed)
+        wait_until(lambda: push() == "OK", PATIENCE_S, "jobs are taken")
+        self.assertNotIn("No space left", nodes.nodes[0].log())
 
     @needs_namespace
     def test_the_ballast_lets_a_node_start_on_a_disk_that_another_program_has_filled(self):

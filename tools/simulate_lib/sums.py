@@ -46,7 +46,7 @@ DEMANDED = """
     command_erase command_backup command_backup-all command_restore command_clone command_list command_sweep
     payments_repeated cache_evictions cache_waits
     redis_scripts redis_aborted redis_tryagain redis_unknown
-    collections_unknown collections_restored collections_pages
+    collections_unknown collections_restored collections_pages queues_woken queues_messages queues_repartitioned
     minorities_lost majorities_lost advice_recover_all advice_recover_state advice_recover_partition
     advice_drain advice_purge
     """.split()

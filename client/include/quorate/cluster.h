@@ -25,12 +25,13 @@ struct Node {
   bool removed = false;          // declared permanently lost
   uint32_t feature_level = 0;    // a feature is available once all nodes have its level
   bool leaders_drained = false;  // it leads only where no other replica can
+  std::string resp_address{};    // host:port for Redis clients; may be empty
 };
 
 enum class Replication : uint8_t { kDefault, kRaft, kQuorum };
-// A keyspace with kRedis has one partition, and serves only Redis clients (kvd --resp). It needs
-// feature level 23 on all nodes.
-enum class Routing : uint8_t { kDefault, kTag, kWhole, kRedis };
+// A keyspace with kRedis has one partition, and serves only Redis clients (kvd --resp). One with
+// kRedisCluster spreads their keys by slot. Both need feature level 23 on all nodes.
+enum class Routing : uint8_t { kDefault, kTag, kWhole, kRedis, kRedisCluster };
 enum class ScriptUse : uint8_t { kDefault, kOn, kOff };
 // kBuffered acknowledges a write once it is in a majority's page caches. If a majority loses power,
 // recent writes are lost, and the partition stays down until it is recovered without them.
@@ -75,7 +76,7 @@ struct Policy {
   // The keyspace gets more partitions by itself once its average one takes more than this on a
   // disk: at least 1 MiB. Needs feature level 20 on all nodes. Unset and zero are as for `changes`.
   std::optional<uint64_t> split_above_bytes{};
-  // With Routing::kRedis: whether Lua scripts may run. Only an admin of "*" can turn them on. Unset
+  // In a Redis keyspace: whether Lua scripts may run. Only an admin of "*" can turn them on. Unset
   // means off, except in Client::AlterKeyspace, where it keeps the current value.
   std::optional<ScriptUse> scripts{};
   // Makes a raft keyspace a cache, which deletes its coldest keys to stay within `budget_bytes`.

@@ -40,7 +40,7 @@ export interface Policy {
   replication?: "raft" | "quorum";
   replicas?: number;
   partitions?: number;
-  routing?: "tag" | "whole";
+  routing?: "tag" | "whole" | "redis" | "redis_cluster";
   read?: ReadMode;
   stalenessBoundMs?: number;
   lease?: "on" | "off";

@@ -67,7 +67,8 @@ class Client:
 
     async def create_keyspace(
             self, name: str, *, replication: Literal["raft", "quorum"] | None = None, replicas: int | None = None,
-            partitions: int | None = None, routing: Literal["tag", "whole"] | None = None, read: ReadMode | None = None,
+            partitions: int | None = None, routing: Literal["tag", "whole", "redis", "redis_cluster"] | None = None,
+            read: ReadMode | None = None,
             staleness_bound: Seconds | None = None, lease: Literal["on", "off"] | None = None,
             durability: Literal["fsync", "buffered"] | None = None, value_bytes_max: int | None = None,
             read_quorum: QuorumSize | None = None, write_quorum: QuorumSize | None = None, atomic: bool | None = None,

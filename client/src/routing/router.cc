@@ -64,7 +64,7 @@ Router::Lookup Router::FindKey(const std::string& keyspace, std::string_view key
   const KnownKeyspaces::Entry& entry = *found;
   // A server may only name a power of two; anything else would be its defect, not our crash.
   const auto count = static_cast<uint32_t>(entry.partitions.size());
-  route->hash = RoutingHash(RoutingKey(key, entry.rule));
+  route->hash = HashOfKey(key, entry.rule);
   const uint32_t number =
       (count & (count - 1)) == 0 ? PartitionOfHash(route->hash, count) : uint32_t{0};
   const KnownKeyspaces::Partition& partition = entry.partitions[number];

@@ -21,6 +21,8 @@ insecure: false
 redis:
   enabled: false
   keyspace: redis
+  # Sets kvd --resp-redirects. Clients must then reach the pods by their own names.
+  redirects: false
 
 # Each pod's volume. Kubernetes refuses to change these after the installation.
 storage:

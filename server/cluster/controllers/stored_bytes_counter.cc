@@ -103,7 +103,7 @@ bool StoredBytesCounter::AddPage(Counting* counting) const {
     }
   }
   if (page->more) {
-    counting->next_key = (page->through.empty() ? page->entries.back().key : page->through) + '\0';
+    counting->next_key = page->NextKey();
   } else {
     counting->last = sum;
   }

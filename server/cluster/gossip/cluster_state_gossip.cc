@@ -46,6 +46,9 @@ void ClusterStateGossip::SendHeartbeats(const ClusterView* view,
     if (parts_.authorized_writes != nullptr) {
       heartbeat->set_access_epoch(parts_.authorized_writes->EnforcedEpoch(view->access()));
     }
+    if (parts_.redis_leaders != nullptr) {
+      parts_.redis_leaders->Announce(*view, heartbeat);
+    }
     for (const internal::v1::NodeRecord& record : view->state().nodes()) {
       const NodeId node_id(record.node().node_id());
       if (node_id != parts_.own->id()) {
@@ -63,6 +66,7 @@ void ClusterStateGossip::SendHeartbeats(const ClusterView* view,
   heartbeat->clear_quiet();
   heartbeat->clear_link_is_slow();
   heartbeat->clear_padding();
+  heartbeat->clear_redis_groups();
   for (const std::string& address : addresses) {
     parts_.messenger->SendTo(address, envelope);
   }
@@ -102,6 +106,9 @@ void ClusterStateGossip::OnHeartbeat(const internal::v1::Envelope& envelope,
     return;
   }
   parts_.liveness->Heard(sender, heartbeat.epoch(), heartbeat.ready(), heartbeat.access_epoch());
+  if (parts_.redis_leaders != nullptr) {
+    parts_.redis_leaders->OnHeartbeat(sender, heartbeat);
+  }
   if (heartbeat.link_is_slow()) {
     parts_.liveness->HeardSlowLink(sender);
   }

@@ -7,6 +7,7 @@
 
 #include "internal/v1/peer.pb.h"
 #include "server/cluster/gossip/authorized_writes.h"
+#include "server/cluster/gossip/redis_leader_gossip.h"
 #include "server/cluster/local_member.h"
 #include "server/cluster/membership_options.h"
 #include "server/cluster/meta_client.h"
@@ -42,6 +43,7 @@ class ClusterStateGossip {
     StatePublisher* publisher;
     AuthorizedWrites* authorized_writes = nullptr;   // if null, no access epoch is reported
     const internal::v1::LoadReport* load = nullptr;  // if null, none is reported
+    RedisLeaderGossip* redis_leaders = nullptr;      // if null, none are reported
   };
 
   ClusterStateGossip(const Runtime& runtime, const Parts& parts, const MembershipTiming& timing)

@@ -90,6 +90,8 @@ EnvelopeReceiver* ReceiverOf(const Envelope& envelope, const PeerMessenger::Rece
     case Envelope::kNotesRequest:
     case Envelope::kNotesResponse:
       return receivers.notes;
+    case Envelope::kRedisWakeup:
+      return receivers.wakeups;
     default:
       return receivers.control;
   }

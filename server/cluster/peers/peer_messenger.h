@@ -72,6 +72,8 @@ class PeerMessenger : public ReplicaTransport {
     EnvelopeReceiver* control;
     // NotesRequest and NotesResponse.
     EnvelopeReceiver* notes = nullptr;
+    // RedisWakeup.
+    EnvelopeReceiver* wakeups = nullptr;
   };
 
   // The arguments must outlive this object. Every envelope carries the last durable batch of `log`,

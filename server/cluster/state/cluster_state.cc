@@ -304,12 +304,14 @@ absl::Status CheckAllKnow(const ClusterState& state, const ClusterCommand& comma
 
 bool SameAnnouncement(const NodeRecord& a, const NodeRecord& b) {
   // A field that is not compared here is announced only at a restart. Adding one would make
-  // replicas of different versions diverge.
+  // replicas of different versions diverge, unless it is sent only once all know it, as the Redis
+  // port is. A late announcement `b` from before that must not remove the port from the record `a`.
   return a.boot() == b.boot() && a.node().address() == b.node().address() &&
          a.node().peer_address() == b.node().peer_address() &&
          a.node().http_address() == b.node().http_address() && a.node().zone() == b.node().zone() &&
          a.node().weight() == b.node().weight() &&
-         a.node().feature_level() == b.node().feature_level();
+         a.node().feature_level() == b.node().feature_level() &&
+         (b.node().resp_address().empty() || a.node().resp_address() == b.node().resp_address());
 }
 
 std::string HexId(std::string_view bytes) { return ToHex(bytes); }

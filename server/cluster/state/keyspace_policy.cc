@@ -119,23 +119,29 @@ absl::Status CompleteRedisSettings(KeyspacePolicy* policy) {
       policy->clear_scripts();
     }
     return policy->scripts() == kv::v1::SCRIPT_USE_ON
-               ? InvalidField("policy.scripts", "needs routing = redis")
+               ? InvalidField("policy.scripts", "needs routing = redis or redis-cluster")
                : absl::OkStatus();
   }
+  const bool is_cluster = IsRedisCluster(*policy);
+  const std::string with = is_cluster ? "with routing = redis-cluster" : "with routing = redis";
   if (policy->replication() == kv::v1::REPLICATION_QUORUM) {
     return InvalidField("policy.replication",
-                        "must be raft with routing = redis, because a leader runs the commands");
+                        "must be raft " + with + ", because a leader runs the commands");
   }
-  if (policy->partitions() > 1) {
+  if (!is_cluster && policy->partitions() > 1) {
     return InvalidField("policy.partitions",
-                        "must be 1 with routing = redis, because a command may touch any key");
+                        "must be 1 with routing = redis, because a command may touch any key; "
+                        "redis-cluster allows more");
   }
   for (const KeyspaceSetting& setting : KeyspaceSettings()) {
-    if (setting.for_redis == KeyspaceSetting::ForRedis::kNever && setting.Get(*policy) != 0) {
-      return InvalidField(PathOf(setting), "cannot be used with routing = redis");
+    if (setting.for_redis == KeyspaceSetting::ForRedis::kNever && !setting.AppliesTo(*policy) &&
+        setting.Get(*policy) != 0) {
+      return InvalidField(PathOf(setting), "cannot be used " + with);
     }
   }
-  policy->set_partitions(1);
+  if (!is_cluster) {
+    policy->set_partitions(1);
+  }
   if (policy->scripts() == kv::v1::SCRIPT_USE_UNSPECIFIED) {
     policy->set_scripts(kv::v1::SCRIPT_USE_OFF);
   }

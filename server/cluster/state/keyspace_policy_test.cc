@@ -205,6 +205,14 @@ TEST(KeyspacePolicyTest, ARedisKeyspaceIsOneRaftPartition) {
   }
 }
 
+TEST(KeyspacePolicyTest, ARedisClusterHasPartitionsAndMaySplit) {
+  KeyspacePolicy policy = RedisPolicyWith("split_above_bytes", 1 << 30);
+  policy.set_routing(kv::v1::ROUTING_REDIS_CLUSTER);
+  EXPECT_GT(CompletePolicy(policy)->partitions(), 1U);
+  policy.set_ttl_ms(1000);
+  EXPECT_FALSE(CompletePolicy(policy).ok());
+}
+
 TEST(KeyspacePolicyTest, ScriptsAreOffByDefaultAndDuringAChange) {
   const KeyspacePolicy off = *CompletePolicy(RedisPolicyWith("scripts", 0));
   KeyspacePolicy on = *CompletePolicy(RedisPolicyWith("scripts", kv::v1::SCRIPT_USE_ON));

@@ -99,19 +99,16 @@ absl::Status Hello(const SessionCall& call) {
   }
   call.client.name = name;
   call.client.resp3 = *version == 3;
-  redis::ReplyWriter reply = call.reply();
-  const auto field = [&reply](std::string_view key) -> redis::ReplyWriter& {
-    reply.Bulk(key);
-    return reply;
-  };
-  reply.Map(7);
-  field("server").Bulk("redis");
-  field("version").Bulk(kRedisVersion);
-  field("proto").Integer(*version);
-  field("id").Integer(static_cast<int64_t>(call.client.id));
-  field("mode").Bulk("standalone");
-  field("role").Bulk("master");
-  field("modules").Array(0);
+  // The login may have changed it.
+  const auto& keyspace = ReadableKeyspace(call.port, call.view, call.client, call.client.keyspace);
+  call.reply().Map(7);
+  call.Field("server").Bulk("redis");
+  call.Field("version").Bulk(kRedisVersion);
+  call.Field("proto").Integer(*version);
+  call.Field("id").Integer(static_cast<int64_t>(call.client.id));
+  call.Field("mode").Bulk(IsRedisCluster(keyspace.policy()) ? "cluster" : "standalone");
+  call.Field("role").Bulk("master");
+  call.Field("modules").Array(0);
   return absl::OkStatus();
 }
 
@@ -119,6 +116,9 @@ absl::Status Select(const SessionCall& call) {
   ASSIGN_OR_RETURN(const uint32_t database, redis::ParseDatabase(call.arguments[1]));
   if (database != 0 && call.keyspace.has_policy() && !IsRedis(call.keyspace.policy())) {
     return NeedsRedisKeyspace("SELECT");
+  }
+  if (database != 0 && IsRedisCluster(call.keyspace.policy())) {
+    return redis::CommandError("ERR SELECT is not allowed in cluster mode");
   }
   call.client.database = database;
   return absl::OkStatus();
@@ -134,14 +134,29 @@ std::string_view AddressOf(const ClientState& client) {
   return address.substr(address.find(':') + 1);  // after the protocol's name
 }
 
+std::string_view ClientTypeOf(const ClientState& client) {
+  return client.channels + client.patterns + client.shard_channels > 0 ? "pubsub" : "normal";
+}
+
+absl::Status CheckClientType(std::string_view type) {
+  return std::ranges::any_of(std::array{"normal", "pubsub", "master", "replica", "slave"},
+                             [type](const char* known) { return redis::IsKeyword(type, known); })
+             ? absl::OkStatus()
+             : redis::CommandError(
+                   fmt::format("ERR Unknown client type '{}'", redis::Excerpt(type)));
+}
+
 // The fields that are always 0 are there because client libraries require them.
 std::string ClientLine(const ClientState& client, MonotonicTime now) {
+  const std::string flags =
+      std::string(ClientTypeOf(client) == "pubsub" ? "P" : "") + (client.blocked ? "b" : "");
   return fmt::format(
-      "id={} addr={} fd=0 name={} age={} idle=0 flags=N db={} sub=0 psub=0 multi=-1 qbuf=0 "
-      "qbuf-free=0 argv-mem=0 obl=0 oll=0 omem=0 tot-mem=0 user={} resp={} lib-name={} "
+      "id={} addr={} fd=0 name={} age={} idle=0 flags={} db={} sub={} psub={} ssub={} multi=-1 "
+      "qbuf=0 qbuf-free=0 argv-mem=0 obl=0 oll=0 omem=0 tot-mem=0 user={} resp={} lib-name={} "
       "lib-ver={}\n",
       client.id, AddressOf(client), client.name, (now - client.since) / std::chrono::seconds(1),
-      client.database, client.keyspace, client.resp3 ? 3 : 2, client.library,
+      flags.empty() ? "N" : flags, client.database, client.channels, client.patterns,
+      client.shard_channels, client.keyspace, client.resp3 ? 3 : 2, client.library,
       client.library_version);
 }
 
@@ -160,9 +175,10 @@ absl::Status ClientList(const SessionCall& call) {
   if (!filter.empty() && !by_type && (filter.size() < 2 || !redis::IsKeyword(filter[0], "id"))) {
     return redis::SyntaxError();
   }
+  RETURN_IF_ERROR(by_type ? CheckClientType(filter[1]) : absl::OkStatus());
   std::string lines;
   ForEachOwnClient(call, [&](const ClientState& other) {
-    if (filter.empty() || (by_type ? redis::IsKeyword(filter[1], "normal")
+    if (filter.empty() || (by_type ? redis::IsKeyword(filter[1], ClientTypeOf(other))
                                    : std::ranges::count(filter, std::to_string(other.id)) > 0)) {
       lines += ClientLine(other, call.port.clock().Now());
     }
@@ -177,30 +193,53 @@ absl::Status ClientKill(const SessionCall& call) {
       old_form ? std::optional(call.arguments[2]) : std::nullopt;
   std::optional<std::string_view> id;
   bool skips_self = !old_form;
-  bool is_normal = true;
+  std::string_view type;
   for (size_t i = 2; !old_form && i < call.arguments.size(); i += 2) {
     const std::string filter =
         i + 1 < call.arguments.size() ? redis::LowerCase(call.arguments[i]) : "";
     if (filter == "id" || filter == "addr") {
       (filter == "id" ? id : address) = call.arguments[i + 1];
     } else if (filter == "type") {
-      is_normal = redis::IsKeyword(call.arguments[i + 1], "normal");
+      type = call.arguments[i + 1];
+      RETURN_IF_ERROR(CheckClientType(type));
     } else if (filter == "skipme") {
       skips_self = !redis::IsKeyword(call.arguments[i + 1], "no");
     } else {
       return redis::SyntaxError();
     }
   }
-  int64_t killed = 0;
+  std::vector<uint64_t> killed;
   ForEachOwnClient(call, [&](const ClientState& other) {
-    if (is_normal && (!id || *id == std::to_string(other.id)) &&
-        (!address || *address == AddressOf(other)) && (!skips_self || other.id != call.client.id)) {
+    if ((type.empty() || redis::IsKeyword(type, ClientTypeOf(other))) &&
+        (!id || *id == std::to_string(other.id)) && (!address || *address == AddressOf(other)) &&
+        (!skips_self || other.id != call.client.id)) {
       other.kill();
-      ++killed;
+      killed.push_back(other.id);
     }
   });
-  old_form ? call.reply().Ok() : call.reply().Integer(killed);
-  return old_form && killed == 0 ? redis::CommandError("ERR No such client") : absl::OkStatus();
+  for (const uint64_t each : killed) {
+    call.port.Forget(each);  // its socket may linger, but CLIENT LIST must not show it
+  }
+  old_form ? call.reply().Ok() : call.reply().Integer(std::ssize(killed));
+  return old_form && killed.empty() ? redis::CommandError("ERR No such client") : absl::OkStatus();
+}
+
+absl::Status ClientUnblock(const SessionCall& call) {
+  const std::string_view reason = call.arguments.size() > 3 ? call.arguments[3] : "timeout";
+  const bool with_error = redis::IsKeyword(reason, "error");
+  if (call.arguments.size() > 4 || (!with_error && !redis::IsKeyword(reason, "timeout"))) {
+    return redis::CommandError("ERR CLIENT UNBLOCK reason should be TIMEOUT or ERROR");
+  }
+  ASSIGN_OR_RETURN(const int64_t id, redis::ParseInteger(call.arguments[2]));
+  int64_t unblocked = 0;
+  ForEachOwnClient(call, [&](const ClientState& other) {
+    if (other.blocked && other.id == static_cast<uint64_t>(id)) {
+      other.unblock(with_error);
+      ++unblocked;
+    }
+  });
+  call.reply().Integer(unblocked);
+  return absl::OkStatus();
 }
 
 absl::Status ClientId(const SessionCall& call) {
@@ -242,6 +281,7 @@ std::span<const SessionCommand> ConnectionCommands() {
       {"client", "list", -2, ClientList},
       {"client", "setinfo", 4, ClientSetInfo, kOkReply},
       {"client", "setname", 3, ClientSetName, kOkReply},
+      {"client", "unblock", -3, ClientUnblock},
       {"hello", "", -1, Hello},
       {"readonly", "", 1, nullptr, kOkReply},
       {"readwrite", "", 1, nullptr, kOkReply},

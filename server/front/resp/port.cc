@@ -6,13 +6,14 @@
 #include "common/api_limits.h"
 #include "common/random.h"
 #include "server/cluster/state/authorize.h"
+#include "server/front/resp/message_hub.h"
 
 namespace quorate::resp {
 namespace {
 
 Port::Metrics AddPortMetrics(MetricsRegistry& registry) {
   auto& buffered = registry.GaugeFamily({.name = "quorate_resp_buffered_bytes",
-                                         .help = "Commands and replies that the Redis port holds.",
+                                         .help = "What the Redis port holds for its clients.",
                                          .labels = {"kind"}});
   const auto counter = [&registry](const char* name, const char* help) -> Counter& {
     return registry.GetCounter({.name = name, .help = help});
@@ -27,7 +28,11 @@ Port::Metrics AddPortMetrics(MetricsRegistry& registry) {
                              "Redis connections ended because the port's buffers were full."),
           .commands = counter("quorate_resp_commands_total", "Commands read from Redis clients."),
           .input_bytes = buffered.With({"commands"}),
-          .output_bytes = buffered.With({"replies"})};
+          .output_bytes = buffered.With({"replies"}),
+          .message_bytes = buffered.With({"messages"}),
+          .subscription_bytes = buffered.With({"subscriptions"}),
+          .blocked = registry.GetGauge({.name = "quorate_resp_blocked_clients",
+                                        .help = "Redis clients that wait in a blocking command."})};
 }
 
 }  // namespace
@@ -36,12 +41,22 @@ Port::Port(PortOptions options)
     : options_(std::move(options)),
       metrics_(AddPortMetrics(options_.entry->registry())),
       started_(clock().Now()),
-      execute_method_(options_.entry->MethodFor<internal::v1::ExecuteRequest>()) {
+      execute_method_(options_.entry->MethodFor<internal::v1::ExecuteRequest>()),
+      hub_(std::make_unique<MessageHub>(
+          MessageHub::Parts{.clock = &clock(),
+                            .watches = options_.node.messages,
+                            .view = options_.view,
+                            .registry = &options_.entry->registry(),
+                            .queued_bytes = &metrics_.message_bytes,
+                            .key_bytes = &metrics_.subscription_bytes,
+                            .bytes_max = options_.buffer_bytes_max / 2})) {
   SeededRandom random(options_.seed);
   while (request_client_id_.size() < kClientIdBytes) {
     request_client_id_.push_back(static_cast<char>(random.Next()));
   }
 }
+
+Port::~Port() = default;
 
 bool Port::Allows(const ClusterView* view, const ClientState& client, kv::v1::Right right) const {
   const auto& access = view == nullptr ? kv::v1::Access::default_instance() : view->access();

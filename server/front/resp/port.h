@@ -13,44 +13,35 @@
 #include "common/mutex.h"
 #include "kv/v1/admin.pb.h"
 #include "server/cluster/state/cluster_view.h"
+#include "server/entry/redis_services.h"
 #include "server/entry/request_entry.h"
 #include "server/entry/services.h"
+#include "server/front/resp/client_state.h"
+#include "server/front/resp/script_cache.h"
 
 namespace quorate::resp {
 
-// A connection may hold this much however full the port's buffers are.
-inline constexpr size_t kSmallBufferBytes = size_t{16} << 10;
+class MessageHub;
 
 // The first three are required, and must outlive the port.
 struct PortOptions {
   KeyValueService* service = nullptr;
   RequestEntry* entry = nullptr;
   std::function<std::shared_ptr<const ClusterView>()> view{};  // it may return null
+  RedisServices node{};
   // Request ids have the later of this time, if it is set, and the wall clock.
   std::function<uint64_t()> cluster_time_us{};
   uint64_t seed = 0;               // of request ids, so no two ports or starts may share it
   std::string keyspace = "redis";  // of clients that name no other
   bool requires_auth = false;      // as in NodeOptions
+  bool redirects = false;          // it answers MOVED for the slots that another node leads
   // All connections together may buffer this many bytes of commands, and as many of replies.
+  // Messages and subscriptions may each take half as many.
   size_t buffer_bytes_max = size_t{256} << 20;
   // INFO reports these.
   int number = 0;
   size_t connections_max = 0;
   std::string version{};
-};
-
-// Who a client is, and what it has chosen for its connection.
-struct ClientState {
-  uint64_t id = 0;
-  MonotonicTime since{};
-  std::shared_ptr<const internal::v1::Caller> caller{};
-  std::string keyspace{};
-  uint32_t database = 0;
-  bool resp3 = false;
-  std::string name{};
-  std::string library{};
-  std::string library_version{};
-  std::function<void()> kill{};  // any thread may call it
 };
 
 // What the sessions of one Redis port share. It outlives them, and is thread-safe.
@@ -64,15 +55,21 @@ class Port {
     Counter& commands;
     Gauge& input_bytes;
     Gauge& output_bytes;
+    Gauge& message_bytes;
+    Gauge& subscription_bytes;
+    Gauge& blocked;
   };
 
   explicit Port(PortOptions options);
+  ~Port();
 
   [[nodiscard]] const PortOptions& options() const { return options_; }
   [[nodiscard]] const Clock& clock() const { return options_.entry->clock(); }
   [[nodiscard]] const Metrics& metrics() const { return metrics_; }
   [[nodiscard]] MonotonicTime started() const { return started_; }
   [[nodiscard]] const EntryMethod& execute_method() const { return execute_method_; }
+  [[nodiscard]] ScriptCache& scripts() { return scripts_; }
+  [[nodiscard]] MessageHub& hub() { return *hub_; }
 
   [[nodiscard]] bool IsInputFull() const { return Exceeds(metrics_.input_bytes.value()); }
   [[nodiscard]] bool IsOutputFull() const { return Exceeds(metrics_.output_bytes.value()); }
@@ -102,6 +99,8 @@ class Port {
   std::string request_client_id_;
   std::atomic<uint64_t> next_sequence_{1};
   std::atomic<uint64_t> last_client_{0};
+  ScriptCache scripts_;
+  const std::unique_ptr<MessageHub> hub_;
 
   mutable Mutex mutex_;
   std::map<uint64_t, ClientState> clients_ ABSL_GUARDED_BY(mutex_);

@@ -27,14 +27,19 @@ Requester::Requester(Port* port, Executor* loop, const ClientState* client)
 }
 
 Requester::~Requester() {
+  GiveUp();
+  const MutexLock lock(&mailbox_->mutex);
+  mailbox_->loop = nullptr;
+  mailbox_->open = false;
+}
+
+void Requester::GiveUp() {
+  StopRetrying();
   for (const auto& attempt : given_up_) {
     if (const auto flag = attempt.lock()) {
       flag->store(true);
     }
   }
-  const MutexLock lock(&mailbox_->mutex);
-  mailbox_->loop = nullptr;
-  mailbox_->open = false;
 }
 
 void Requester::Mailbox::Post(Task task) {

@@ -45,10 +45,15 @@ class Requester {
   [[nodiscard]] bool MayRetry(const absl::Status& error) const;
   void RetryLater(const absl::Status& error, Task retry);
   void StopRetrying() { stopped_ = true; }
+  // Also asks the node to end its own retries. The attempts in flight are still answered.
+  void GiveUp();
   [[nodiscard]] bool stopped() const { return stopped_; }
 
   // Returns a function with which any thread can post `task`, even once the requester is gone.
   [[nodiscard]] std::function<void()> Remote(std::function<void()> task) const;
+  void PostAfter(Duration pause, std::function<void()> task) const {
+    loop_->PostAt(port_->clock().Now() + pause, Remote(std::move(task)));
+  }
 
  private:
   // The way back to the session, which the service may outlive.

@@ -30,7 +30,9 @@ class ConnectionLoop {
                  .closed = [this](uint64_t key) { loop_.Post([this, key] { Remove(key); }); }},
         loop_("resp_" + std::to_string(number), &port->clock(),
               [this](uint64_t key, uint32_t events) { connections_.at(key)->OnReady(events); }) {}
-  ~ConnectionLoop() {
+
+  // Call it before the destructor.
+  void Clear() {
     RunAndWait(&loop_, [this] { RemoveAll(); });
   }
 
@@ -88,6 +90,13 @@ class ServerImpl final : public Server {
  public:
   ServerImpl(ServerOptions options, std::unique_ptr<GrpcAcceptor> acceptor)
       : options_(std::move(options)), acceptor_(std::move(acceptor)) {}
+  ~ServerImpl() override {
+    acceptor_ = nullptr;
+    // No loop ends before this, since each may deal out messages for the others' subscribers.
+    for (const auto& loop : loops_) {
+      loop->Clear();
+    }
+  }
 
   [[nodiscard]] int port() const override { return acceptor_->port(); }
 
@@ -131,7 +140,7 @@ class ServerImpl final : public Server {
   const ServerOptions options_;
   std::unique_ptr<Port> port_;
   std::vector<std::unique_ptr<ConnectionLoop>> loops_;
-  const std::unique_ptr<GrpcAcceptor> acceptor_;  // last, so that its thread ends first
+  std::unique_ptr<GrpcAcceptor> acceptor_;
 };
 
 }  // namespace

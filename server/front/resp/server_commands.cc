@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "common/status_macros.h"
+#include "proto/keyspace_settings.h"
 #include "server/front/resp/session_call.h"
 #include "server/redis/glob.h"
 
@@ -32,12 +33,14 @@ NamedTexts InfoSections(const SessionCall& call) {
   const size_t memory = options.entry->admission().memory_bytes();
   return {
       {"Server", fmt::format("redis_version:{}\r\nquorate_version:{}\r\nquorate_keyspace:{}\r\n"
-                             "redis_mode:standalone\r\nos:Linux\r\narch_bits:64\r\ntcp_port:{}\r\n"
+                             "redis_mode:{}\r\nos:Linux\r\narch_bits:64\r\ntcp_port:{}\r\n"
                              "uptime_in_seconds:{}\r\nuptime_in_days:{}\r\n",
-                             kRedisVersion, options.version, call.client.keyspace, options.number,
+                             kRedisVersion, options.version, call.client.keyspace,
+                             IsRedisCluster(policy) ? "cluster" : "standalone", options.number,
                              uptime / std::chrono::seconds(1), uptime / std::chrono::days(1))},
-      {"Clients", fmt::format("connected_clients:{}\r\nmaxclients:{}\r\nblocked_clients:0\r\n",
-                              metrics.connections.value(), options.connections_max)},
+      {"Clients",
+       fmt::format("connected_clients:{}\r\nmaxclients:{}\r\nblocked_clients:{}\r\n",
+                   metrics.connections.value(), options.connections_max, metrics.blocked.value())},
       {"Memory", fmt::format("used_memory:{0}\r\nused_memory_human:{1}M\r\nused_memory_rss:{0}\r\n"
                              "maxmemory:{2}\r\nmaxmemory_policy:{3}\r\n",
                              memory, memory >> 20, policy.budget_bytes(), MaxMemoryPolicy(policy))},
@@ -49,7 +52,7 @@ NamedTexts InfoSections(const SessionCall& call) {
                             metrics.accepted.value(), metrics.commands.value(),
                             metrics.refused.value(), metrics.dropped.value())},
       {"Replication", "role:master\r\nconnected_slaves:0\r\n"},
-      {"Cluster", "cluster_enabled:0\r\n"},
+      {"Cluster", fmt::format("cluster_enabled:{:d}\r\n", IsRedisCluster(policy))},
       // Only the leader can count keys, and clients wait for INFO whenever they connect.
       {"Keyspace", ""},
   };
@@ -77,8 +80,9 @@ NamedTexts ConfigParameters(const SessionCall& call) {
   const kv::v1::KeyspacePolicy& policy = call.keyspace.policy();
   return {{"appendfsync", policy.durability() == kv::v1::DURABILITY_BUFFERED ? "no" : "always"},
           {"appendonly", "yes"},
-          {"cluster-enabled", "no"},
-          {"databases", std::to_string(redis::kDatabases)},
+          {"cluster-enabled", IsRedisCluster(policy) ? "yes" : "no"},
+          {"cluster-require-full-coverage", "no"},
+          {"databases", std::to_string(IsRedisCluster(policy) ? 1 : redis::kDatabases)},
           {"maxclients", std::to_string(call.port.options().connections_max)},
           {"maxmemory", std::to_string(policy.budget_bytes())},
           {"maxmemory-policy", MaxMemoryPolicy(policy)},
@@ -142,11 +146,15 @@ absl::Status ConfigSet(const SessionCall& call) {
 
 void DescribeCommand(const redis::CommandSpec& spec, redis::ReplyWriter reply) {
   using enum redis::CommandSpec::Flag;
-  const bool plain = !spec.Has(kRunsScript) && !spec.Has(kSession) && !spec.Has(kNoScript);
+  const bool is_pubsub = spec.group == "pubsub";
+  const bool plain =
+      !is_pubsub && !spec.Has(kRunsScript) && !spec.Has(kSession) && !spec.Has(kNoScript);
   std::vector<std::pair<std::string_view, bool>> flags = {
       {spec.access == internal::v1::REDIS_ACCESS_READ ? "readonly" : "write", plain},
       {"denyoom", plain && spec.access == internal::v1::REDIS_ACCESS_STORE},
+      {"pubsub", is_pubsub},
       {"noscript", spec.Has(kNoScript)},
+      {"blocking", spec.Has(kMayBlock)},
       {"no_auth", spec.Has(kBeforeAuth)},
       {"movablekeys", spec.keys.count_at != 0 || spec.Has(kNamesStreams)}};
   std::erase_if(flags, [](const auto& flag) { return !flag.second; });
@@ -242,7 +250,6 @@ absl::Status EmptyMap(const SessionCall& call) {
 
 // COMMAND DOCS is missing on purpose: redis-cli then uses its own help texts.
 std::span<const SessionCommand> ServerCommands() {
-  constexpr std::string_view kEmpty = "*0\r\n";
   static constexpr auto kRows = std::to_array<SessionCommand>({
       {"command", "", 1, CommandInfo},
       {"command", "count", 2, CommandCount},
@@ -253,13 +260,13 @@ std::span<const SessionCommand> ServerCommands() {
       {"config", "resetstat", 2, nullptr, kOkReply},
       {"config", "set", -4, ConfigSet, kOkReply},
       {"function", "flush", -2, nullptr, kOkReply},
-      {"function", "list", -2, nullptr, kEmpty},
+      {"function", "list", -2, nullptr, kEmptyReply},
       {"info", "", -1, Info},
       {"latency", "histogram", -2, EmptyMap},
-      {"latency", "latest", 2, nullptr, kEmpty},
-      {"module", "list", 2, nullptr, kEmpty},
+      {"latency", "latest", 2, nullptr, kEmptyReply},
+      {"module", "list", 2, nullptr, kEmptyReply},
       {"role", "", 1, nullptr, "*3\r\n$6\r\nmaster\r\n:0\r\n*0\r\n"},
-      {"slowlog", "get", -2, nullptr, kEmpty},
+      {"slowlog", "get", -2, nullptr, kEmptyReply},
       {"slowlog", "len", 2, nullptr, ":0\r\n"},
       {"slowlog", "reset", 2, nullptr, kOkReply},
       {"wait", "", 3, WaitForReplicas},

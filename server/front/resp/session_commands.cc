@@ -6,6 +6,7 @@
 
 #include "server/front/resp/error_replies.h"
 #include "server/front/resp/session_call.h"
+#include "server/front/resp/subscriber.h"
 
 namespace quorate::resp {
 namespace {
@@ -16,7 +17,8 @@ constexpr size_t kSessionArgumentsMax = 1024;
 absl::Status DispatchSessionCommand(std::string_view name, const SessionCall& call) {
   const auto count = static_cast<int>(call.arguments.size());
   std::vector<std::string> subcommands;
-  for (const auto& table : {ConnectionCommands(), ServerCommands()}) {
+  for (const auto& table :
+       {ConnectionCommands(), ServerCommands(), ClusterCommands(), SentinelCommands()}) {
     for (const SessionCommand& row : table) {
       if (row.name != name) {
         continue;
@@ -51,8 +53,20 @@ absl::Status DispatchSessionCommand(std::string_view name, const SessionCall& ca
 
 }  // namespace
 
+const kv::v1::Keyspace& ReadableKeyspace(const Port& port, const ClusterView* view,
+                                         const ClientState& client, std::string_view name) {
+  const kv::v1::Keyspace* const keyspace = view == nullptr ? nullptr : view->keyspace(name);
+  const bool may_read = keyspace != nullptr &&
+                        port.Allows(view, {.caller = client.caller, .keyspace = keyspace->name()},
+                                    kv::v1::RIGHT_READ);
+  return may_read ? *keyspace : kv::v1::Keyspace::default_instance();
+}
+
 std::string RunSessionCommand(const redis::CommandSpec& spec, redis::Arguments arguments,
                               Port* port, ClientState* client) {
+  if (spec.name == "pubsub") {
+    return DescribeChannels(port, *client, arguments);
+  }
   std::string out;
   if (spec.run != nullptr) {  // scripts can call it too
     const redis::Environment environment{.wall_us = port->clock().WallNow()};
@@ -65,16 +79,13 @@ std::string RunSessionCommand(const redis::CommandSpec& spec, redis::Arguments a
         fmt::format("ERR '{}' takes at most {} arguments", spec.name, kSessionArgumentsMax));
   }
   const auto view = port->options().view();
-  const bool may_read = view != nullptr && port->Allows(view.get(), *client, kv::v1::RIGHT_READ);
-  const kv::v1::Keyspace* const keyspace = may_read ? view->keyspace(client->keyspace) : nullptr;
   const absl::Status status = DispatchSessionCommand(
-      spec.name,
-      {.arguments = arguments,
-       .port = *port,
-       .client = *client,
-       .view = view.get(),
-       .keyspace = keyspace != nullptr ? *keyspace : kv::v1::Keyspace::default_instance(),
-       .out = &out});
+      spec.name, {.arguments = arguments,
+                  .port = *port,
+                  .client = *client,
+                  .view = view.get(),
+                  .keyspace = ReadableKeyspace(*port, view.get(), *client, client->keyspace),
+                  .out = &out});
   return status.ok() ? out : EncodeError(std::string(status.message()));
 }
 

@@ -2,7 +2,9 @@
 #ifndef SERVER_FRONT_RESP_SESSION_COMMANDS_H_
 #define SERVER_FRONT_RESP_SESSION_COMMANDS_H_
 
+#include <algorithm>
 #include <string>
+#include <string_view>
 
 #include "server/front/resp/port.h"
 #include "server/redis/command.h"
@@ -14,6 +16,11 @@ namespace quorate::resp {
 [[nodiscard]] std::string RunSessionCommand(const redis::CommandSpec& spec,
                                             redis::Arguments arguments, Port* port,
                                             ClientState* client);
+
+[[nodiscard]] inline bool IsOneOf(std::string_view name,
+                                  std::initializer_list<std::string_view> names) {
+  return std::ranges::find(names, name) != names.end();
+}
 
 }  // namespace quorate::resp
 

@@ -351,7 +351,8 @@ TEST_F(SessionTest, ServesWhatTheCommandTablePromises) {
     const std::string reply =
         Ask(fmt::format("{}{}\n", spec.name, Repeated(" 0", std::abs(spec.arity) - 1)));
     EXPECT_NE(reply, "-ERR syntax error\r\n") << spec.name;
-    if (spec.group != "transactions" && !reply.starts_with("-ERR unknown subcommand")) {
+    if (spec.group != "transactions" && !spec.name.ends_with("unsubscribe") &&
+        !reply.starts_with("-ERR unknown subcommand")) {
       EXPECT_EQ(reply.find("--routing redis") == std::string::npos,
                 spec.Has(redis::CommandSpec::kAnyKeyspace))
           << spec.name;

@@ -1,6 +1,7 @@
 #ifndef SERVER_FRONT_RESP_TEST_SESSION_H_
 #define SERVER_FRONT_RESP_TEST_SESSION_H_
 
+#include <map>
 #include <memory>
 #include <string>
 #include <utility>
@@ -13,8 +14,23 @@
 
 namespace quorate::resp {
 
+// Lets a test wake the blocked clients.
+struct FakeWakeups final : redis::WakeupService {
+  internal::v1::RedisWaiter Add(std::function<void()> wake) override {
+    internal::v1::RedisWaiter waiter;
+    waiter.set_id(++last_id);
+    waiting[last_id] = std::move(wake);
+    return waiter;
+  }
+  void Remove(uint64_t id) override { waiting.erase(id); }
+
+  uint64_t last_id = 0;
+  std::map<uint64_t, std::function<void()>> waiting;
+};
+
 // A session on virtual time, whose service runs real commands on records in a map. The keyspaces
-// are redis, raft (with session reads), quorum and siblings. Tests may change every field.
+// are redis, raft (with session reads), quorum, siblings, and cluster with four partitions. Tests
+// may change every field.
 struct TestSession {
   TestSession() {
     internal::v1::ClusterState state;
@@ -28,6 +44,9 @@ struct TestSession {
     add("raft")->set_read(kv::v1::READ_MODE_SESSION);
     add("quorum")->set_replication(kv::v1::REPLICATION_QUORUM);
     add("siblings")->set_conflict(kv::v1::CONFLICT_SIBLINGS);
+    kv::v1::KeyspacePolicy* const cluster = add("cluster");
+    cluster->set_routing(kv::v1::ROUTING_REDIS_CLUSTER);
+    cluster->set_partitions(4);
     state.set_epoch(1);
     view = std::make_shared<ClusterView>(std::move(state), NodeId(1));
     service.execute = [this](const auto&, const auto& request, auto reply) {
@@ -80,6 +99,7 @@ struct TestSession {
   int answered_max = 1024;
   std::shared_ptr<const ClusterView> view;
   FakeKeyValue service;
+  FakeWakeups wakeups;
   ManualScheduler time;
   RequestEntry entry{{.limits = {.reads = {.requests_max = 100, .bytes_max = kBufferBytes}}},
                      &time};
@@ -87,6 +107,7 @@ struct TestSession {
   Port port{{.service = &service,
              .entry = &entry,
              .view = [this] { return view; },
+             .node = {.wakeups = &wakeups},
              .buffer_bytes_max = kBufferBytes}};
   std::unique_ptr<Session> session = Connect();
 };

@@ -79,8 +79,7 @@ void AddRecord(std::string key, StoredValue stored, kv::v1::RecordPage* page) {
 void AddKeys(DataPage keys, kv::v1::RecordPage* page) {
   kv::v1::PartitionCursor& cursor = *page->mutable_cursor();
   cursor.set_keys_done(!keys.more);
-  cursor.set_next_key(
-      keys.more ? (keys.through.empty() ? keys.entries.back().key : keys.through) + '\0' : "");
+  cursor.set_next_key(keys.NextKey());
   page->set_more(keys.more);
   for (DataPage::Entry& entry : keys.entries) {
     AddRecord(std::move(entry.key), std::move(entry.stored), page);

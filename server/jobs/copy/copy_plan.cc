@@ -150,7 +150,7 @@ std::vector<std::string> PartitionAdvice(const internal::v1::ClusterState& state
     const KeyspacePolicy& policy = keyspace.policy();
     const uint64_t bytes =
         IsHidden(keyspace) || keyspace.has_copy() ? 0 : DiskBytesOf(keyspace, nodes);
-    if (bytes < kSpreadFromBytes || IsRedis(policy)) {
+    if (bytes < kSpreadFromBytes || policy.routing() == kv::v1::ROUTING_REDIS) {
       continue;
     }
     const uint32_t by_size =

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "common/routing_key.h"
 #include "common/status_macros.h"
 #include "fmt/format.h"
 #include "server/redis/collections/collection_header.h"
@@ -10,6 +11,22 @@
 #include "server/redis/stored_key.h"
 
 namespace quorate::redis {
+namespace {
+
+// In a cluster the id begins with the slot, so that the pages stay in their header's partition.
+std::string NewCollectionId(const Environment& environment) {
+  static_assert(kCollectionIdBytes == 2 * sizeof(uint64_t));
+  uint64_t head = environment.random->Next();
+  if (environment.slots) {
+    head = uint64_t{environment.slots->first} << (64 - kRedisSlotBits) | head >> kRedisSlotBits;
+  }
+  std::string id;
+  PackOrdered(head, &id);
+  PackOrdered(environment.random->Next(), &id);
+  return id;
+}
+
+}  // namespace
 
 Collection::Collection(const UserKey& key, char type)
     : key_(key),
@@ -62,9 +79,7 @@ void Collection::Save() {
   }
   const bool has_pages = elements().root().height > 0 || index().root().height > 0;
   if (has_pages && store_->id.empty()) {
-    while (store_->id.size() < kCollectionIdBytes) {
-      PackOrdered(environment.random->Next(), &store_->id);
-    }
+    store_->id = NewCollectionId(environment);
     key_.Own(store_->id);
   }
   for (Tree& tree : trees_) {

@@ -27,6 +27,10 @@ std::string CollectionHeader::Encode() const {
   return value;
 }
 
+std::string_view CollectionIdOf(std::string_view value) {
+  return value.empty() || value[0] == kStringType ? "" : Unpacker(value.substr(1)).Bytes();
+}
+
 uint64_t PageBytesOf(std::string_view value) {
   // For its two lengths, and its part of the pages' keys and of the inner pages.
   constexpr uint64_t kBytesPerElement = 4;

@@ -22,6 +22,8 @@ struct CollectionHeader {
   std::array<std::string_view, 2> roots{};
 };
 
+// Takes the value of any user's key. Returns nothing unless that is a collection with pages.
+[[nodiscard]] std::string_view CollectionIdOf(std::string_view value);
 // Takes the value of any user's key, and estimates the bytes of the pages below it.
 [[nodiscard]] uint64_t PageBytesOf(std::string_view value);
 

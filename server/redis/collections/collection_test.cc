@@ -6,6 +6,7 @@
 
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "server/redis/collections/collection_header.h"
 #include "server/redis/collections/test_audit.h"
 #include "server/redis/test_dialogue.h"
 
@@ -65,6 +66,80 @@ TEST_F(CollectionTest, CommandThatHoldsTooMuchChangesNothing) {
   records_.environment.held_bytes_max = 15'000;
   EXPECT_THAT(Ask("copy l m"), ::testing::HasSubstr("MiB of memory"));
   EXPECT_EQ(Exec({"lpos l none", "lpos l none", "exists m"}), "*3 $-1 $-1 :0");
+}
+
+// The keys l, z and x have 2000 elements, and a removal of most of them needs several runs.
+class RangeRemovalTest : public CollectionTest {
+ protected:
+  RangeRemovalTest() {
+    std::vector<std::string> lines;
+    for (int i = 41; i <= 2000; ++i) {
+      lines.insert(lines.end(), {Filled("rpush l @@@", i), Filled("zadd z # @", i),
+                                 Filled("xadd x # f @@@", i)});
+    }
+    Exec(lines);
+  }
+  // Returns nothing if the command goes on.
+  std::string Step(const std::string& line) {
+    records_.environment.held_bytes_max = 800'000;
+    const std::string reply = records_.RunMessage(TestRecords::Message(WordsOf(line)), &cursor_);
+    records_.environment.held_bytes_max = kHeldBytesMax;
+    EXPECT_NE(reply.empty(), cursor_.empty());
+    return OneLine(reply);
+  }
+  std::string Finish(const std::string& line) {
+    std::string reply;
+    for (int i = 0; i < 1000 && reply.empty(); ++i) {
+      reply = Step(line);
+    }
+    return reply;
+  }
+
+  std::string cursor_;
+};
+
+TEST_F(RangeRemovalTest, StepsRemoveWhatOneRunWould) {
+  const auto before = records_.stored;
+  const std::vector<std::string> reads{"lrange l 0 -1", "zrange z 0 -1", "xrange x - +"};
+  for (const char* line :
+       {"zremrangebyscore z (7 60", "zremrangebyrank z 0 49", "zremrangebyrank z -60 -9",
+        "zremrangebyrank z -1990 70", "zremrangebyrank z 1950 9999", "zremrangebyrank z 9 -1940",
+        "ltrim l 900 999", "ltrim l -1200 -1100", "ltrim l -9 9999", "ltrim l 0 9",
+        "xtrim x maxlen 7", "xtrim x minid 1800", "xtrim x maxlen ~ 0 limit 1750"}) {
+    SCOPED_TRACE(line);
+    records_.stored = before;
+    const std::string reply = Ask(line);
+    const std::string rest = Exec(reads);
+    records_.stored = before;
+    EXPECT_EQ(Step(line), "");
+    EXPECT_EQ(Finish(line), reply);
+    EXPECT_TRUE(Exec(reads) == rest);
+    EXPECT_EQ(SoundAudit().orphans, 0U);
+  }
+}
+
+TEST_F(RangeRemovalTest, SmallRemovalsAndThoseOfEverythingAreAtomic) {
+  EXPECT_EQ(Step("zremrangebyrank z 0 19"), ":20");
+  EXPECT_EQ(Step("zremrangebyscore z -inf inf"), ":1980");
+  EXPECT_EQ(Step("ltrim l 300 -300"), "+OK");
+  EXPECT_EQ(Step("xtrim x maxlen 1500"), ":500");
+}
+
+TEST_F(RangeRemovalTest, MembersThatLeaveTheRangeMeanwhileStay) {
+  EXPECT_EQ(Step("zremrangebyrank z 1940 -1"), "");
+  Ask("zpopmin z 10");
+  EXPECT_EQ(Finish("zremrangebyrank z 1940 -1"), ":50");
+  EXPECT_EQ(Ask("zcount z 11 1950"), ":1940");
+}
+
+TEST_F(RangeRemovalTest, EndsAlthoughOthersRefillTheRange) {
+  const auto before = records_.stored;
+  std::string reply;
+  for (int i = 0; i < 100 && reply.empty(); ++i) {
+    records_.stored = before;
+    reply = Step("ltrim l 0 0");
+  }
+  EXPECT_THAT(reply, ::testing::StartsWith("-ERR the range grows"));
 }
 
 TEST_F(CollectionTest, ReadsAndClaimsAddABoundedNumberOfConsumers) {

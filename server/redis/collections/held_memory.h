@@ -22,7 +22,8 @@ class HeldMemory {
     own_ += bytes;
     if (environment_.held_bytes != nullptr &&
         (*environment_.held_bytes += bytes) > environment_.held_bytes_max) {
-      environment_.records->ExceedLimit(
+      ExceedMemory(
+          environment_,
           fmt::format("ERR the command needs more than {} MiB of memory; nothing was changed",
                       environment_.held_bytes_max >> 20));
     }

@@ -11,7 +11,9 @@
 #include "server/redis/collections/collection.h"
 #include "server/redis/collections/counts.h"
 #include "server/redis/collections/held_memory.h"
+#include "server/redis/collections/range_removal.h"
 #include "server/redis/handlers.h"
+#include "server/redis/reply_list.h"
 #include "server/redis/stored_key.h"
 
 namespace quorate::redis {
@@ -180,14 +182,21 @@ absl::Status ListTrim(const Call& call) {
   ASSIGN_OR_RETURN(const int64_t first, ParseInteger(call.arguments[2]));
   ASSIGN_OR_RETURN(const int64_t last, ParseInteger(call.arguments[3]));
   ASSIGN_OR_RETURN(Collection list, OpenList(call, Lookup::kPeek));
-  if (const Ranks kept = RanksBetween(first, last, list.elements().size()); kept.begin < kept.end) {
-    list.elements().Erase({.begin = kept.end});
-    list.elements().Erase({.end = kept.begin});
+  const uint64_t size = list.elements().size();
+  RangeRemoval removal(call, size);
+  const auto moved = [&removal](int64_t index) {
+    return index < 0 ? index + removal.from_back() : index - removal.from_front();
+  };
+  if (const Ranks kept = RanksBetween(moved(first), moved(last), size); kept.begin < kept.end) {
+    removal.Erase(list.elements(), {kept.end, size});
+    removal.Erase(list.elements(), {0, kept.begin});
     list.Save();
   } else if (list.exists()) {
     list.Delete();
   }
-  call.reply.Ok();
+  if (removal.Finish()) {
+    call.reply.Ok();
+  }
   return absl::OkStatus();
 }
 
@@ -253,15 +262,17 @@ absl::Status ListPosition(const Call& call) {
     search.matches_max = has_count ? 0 : 1;
   }
   ASSIGN_OR_RETURN(Collection list, OpenList(call, Lookup::kRead));
-  std::string ranks;
+  ReplyList ranks(call);
   const uint64_t found = SearchList(list.elements(), search, [&](uint64_t rank) {
-    ReplyWriter(&ranks, call.reply.resp3()).Integer(static_cast<int64_t>(rank));
-    CheckReplyBytes(call.environment, ranks.size());
+    if (ranks.HasRoom()) {
+      (has_count ? ranks.Add() : call.reply).Integer(static_cast<int64_t>(rank));
+    }
   });
   if (has_count) {
-    call.reply.Array(found);
+    ranks.WriteTo(call.reply);
+  } else if (found == 0) {
+    call.reply.Null();
   }
-  has_count || found > 0 ? call.reply.Raw(ranks) : call.reply.Null();
   return absl::OkStatus();
 }
 

@@ -135,6 +135,24 @@ void SortedSet::EraseAndSave(Ranks ranks) {
   Save();
 }
 
+uint64_t SortedSet::CostOfErasing(Ranks ranks) {
+  const uint64_t count = ranks.end - ranks.begin;
+  if (count >= size()) {
+    return 0;
+  }
+  Tree& index = collection_.index();
+  const Ranks all{0, size()};
+  // The tree of elements is at most twice as large as the index.
+  const uint64_t all_bytes = 2 * index.BytesOf(all);
+  const uint64_t erased_bytes = 2 * index.BytesOf(ranks);
+  if (count > size() / 2) {
+    return all_bytes - erased_bytes + index.CostOfErasing(ranks) +
+           collection_.elements().CostOfErasing(all);
+  }
+  // In a huge set, each member has a leaf and some inner pages to itself.
+  return std::min(all_bytes, erased_bytes + (count * 3 * TreePage::kBytes));
+}
+
 absl::Status SortedSet::SaveAndReplySize(ReplyWriter& reply) {
   if (size() > 0) {
     RETURN_IF_ERROR(collection_.CheckFits(0));

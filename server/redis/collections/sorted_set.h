@@ -50,6 +50,8 @@ class SortedSet {
   void Save() { collection_.Save(); }
   // The ranks must exist. Writes nothing if there are none. The object is of no use afterwards.
   void EraseAndSave(Ranks ranks);
+  // Returns a high estimate of the bytes that EraseAndSave reads or writes.
+  [[nodiscard]] uint64_t CostOfErasing(Ranks ranks);
   // Ends ZUNIONSTORE and the like.
   absl::Status SaveAndReplySize(ReplyWriter& reply);
 

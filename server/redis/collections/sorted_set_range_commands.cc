@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "common/status_macros.h"
+#include "server/redis/collections/range_removal.h"
 #include "server/redis/collections/sorted_set.h"
 #include "server/redis/handlers.h"
 
@@ -134,15 +135,26 @@ absl::Status StoreSortedRange(const Call& call) {
   return target.SaveAndReplySize(call.reply);
 }
 
-absl::Status CountSortedRange(const Call& call, SortedBy by, bool removes) {
+absl::Status CountSortedRange(const Call& call, SortedBy by) {
   ASSIGN_OR_RETURN(const auto range, ParseSortedRange(call.arguments.subspan(2), {by}));
-  ASSIGN_OR_RETURN(SortedSet set,
-                   SortedSet::Open(UserKey(call), removes ? Lookup::kPeek : Lookup::kRead));
+  ASSIGN_OR_RETURN(SortedSet set, SortedSet::Open(UserKey(call), Lookup::kRead));
   const Ranks ranks = RanksOfSortedRange(set, range);
-  if (removes) {
-    set.EraseAndSave(ranks);
-  }
   call.reply.Integer(static_cast<int64_t>(ranks.end - ranks.begin));
+  return absl::OkStatus();
+}
+
+absl::Status RemoveSortedRange(const Call& call, SortedBy by) {
+  ASSIGN_OR_RETURN(auto range, ParseSortedRange(call.arguments.subspan(2), {by}));
+  ASSIGN_OR_RETURN(SortedSet set, SortedSet::Open(UserKey(call), Lookup::kPeek));
+  RangeRemoval removal(call, set.size());
+  // A rank that counts across the range has moved by what earlier runs have removed.
+  range.low.rank += range.low.rank < 0 ? removal.removed() : 0;
+  range.high.rank -= range.high.rank < 0 ? 0 : removal.removed();
+  set.EraseAndSave(removal.Take(RanksOfSortedRange(set, range),
+                                [&set](Ranks part) { return set.CostOfErasing(part); }));
+  if (removal.Finish()) {
+    call.reply.Integer(removal.removed());
+  }
   return absl::OkStatus();
 }
 
@@ -151,15 +163,15 @@ absl::Status CountSortedRange(const Call& call, SortedBy by, bool removes) {
 std::vector<CommandSpec> SortedSetRangeCommands() {
   using enum SortedBy;
   return {
-      {"zcount", 4, Replying<CountSortedRange, kScore, false>, kReads, kOneKey},
-      {"zlexcount", 4, Replying<CountSortedRange, kName, false>, kReads, kOneKey},
+      {"zcount", 4, Replying<CountSortedRange, kScore>, kReads, kOneKey},
+      {"zlexcount", 4, Replying<CountSortedRange, kName>, kReads, kOneKey},
       {"zrange", -4, Replying<ReadSortedRange, kOptions, false>, kReads, kOneKey},
       {"zrangebylex", -4, Replying<ReadSortedRange, kName, false>, kReads, kOneKey},
       {"zrangebyscore", -4, Replying<ReadSortedRange, kScore, false>, kReads, kOneKey},
       {"zrangestore", -5, Replying<StoreSortedRange>, kStores, kTwoKeys},
-      {"zremrangebylex", 4, Replying<CountSortedRange, kName, true>, kWrites, kOneKey},
-      {"zremrangebyrank", 4, Replying<CountSortedRange, kRank, true>, kWrites, kOneKey},
-      {"zremrangebyscore", 4, Replying<CountSortedRange, kScore, true>, kWrites, kOneKey},
+      {"zremrangebylex", 4, Replying<RemoveSortedRange, kName>, kWrites, kOneKey},
+      {"zremrangebyrank", 4, Replying<RemoveSortedRange, kRank>, kWrites, kOneKey},
+      {"zremrangebyscore", 4, Replying<RemoveSortedRange, kScore>, kWrites, kOneKey},
       {"zrevrange", -4, Replying<ReadSortedRange, kRank, true>, kReads, kOneKey},
       {"zrevrangebylex", -4, Replying<ReadSortedRange, kName, true>, kReads, kOneKey},
       {"zrevrangebyscore", -4, Replying<ReadSortedRange, kScore, true>, kReads, kOneKey},

@@ -296,6 +296,29 @@ void Tree::Erase(Ranks ranks) {
   }
 }
 
+uint64_t Tree::BytesOf(Ranks ranks) {
+  const auto before = [this](uint64_t rank) {
+    uint64_t bytes = rank * TreePage::kEntryBytes;
+    if (rank == size()) {
+      return bytes + root_.Sum(&TreeEntry::bytes);
+    }
+    for (const auto& [page, index] : rank == 0 ? Path() : PathAt(rank)) {
+      for (size_t i = 0; i < index; ++i) {
+        bytes += page->entries[i].bytes;
+      }
+    }
+    return bytes;
+  };
+  const uint64_t skipped = before(ranks.begin);
+  return std::max(before(ranks.end), skipped) - skipped;
+}
+
+uint64_t Tree::CostOfErasing(Ranks ranks) {
+  constexpr uint64_t kDeletedPageBytes = 100;
+  return kDeletedPageBytes *
+         std::min(ranks.end - ranks.begin, BytesOf(ranks) / (kMergedPageBytesMax / 2));
+}
+
 void Tree::EraseIn(TreePage& page, Ranks ranks) {
   size_t touched = SIZE_MAX;  // the first entry in the range
   uint64_t first = 0;

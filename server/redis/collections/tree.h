@@ -54,6 +54,11 @@ class Tree {
   // Inserts before `rank`, or else at the end. A key may be given only at the end.
   void InsertAt(uint64_t rank, std::string_view value, std::string_view key = "");
 
+  // Returns the bytes that these elements take in their leaves. The ranks must exist.
+  [[nodiscard]] uint64_t BytesOf(Ranks ranks);
+  // Returns a high estimate of what erasing them adds to a command's writes.
+  [[nodiscard]] uint64_t CostOfErasing(Ranks ranks);
+
   [[nodiscard]] TreePage& root() { return root_; }
 
  private:

@@ -4,6 +4,7 @@
 #include <chrono>
 #include <cstddef>
 #include <memory>
+#include <optional>
 
 #include "common/callback.h"
 #include "internal/v1/redis.pb.h"
@@ -13,14 +14,17 @@
 
 namespace quorate::redis {
 
+class WakeupExchange;
+
 // What the executors of a node depend on. The pointers must outlive them.
 struct ExecutionParts {
   const Clock* clock = nullptr;
   ReplicaHost* host = nullptr;
   const DataStore* data = nullptr;
-  ScriptRunnerFactory scripts{};  // if it is empty, scripts are off in all keyspaces
-  CacheKeeper* caches = nullptr;  // needed if any keyspace is a cache
-  size_t memory_bytes_max = 0;    // of the node; 0: no limit
+  ScriptRunnerFactory scripts{};      // if it is empty, scripts are off in all keyspaces
+  CacheKeeper* caches = nullptr;      // needed if any keyspace is a cache
+  size_t memory_bytes_max = 0;        // of the node; 0: no limit
+  WakeupExchange* wakeups = nullptr;  // without it, blocked clients only poll
 };
 
 // One attempt at a request, at a node that has a replica of its partition.
@@ -28,6 +32,7 @@ struct Execution {
   std::shared_ptr<const internal::v1::ExecuteRequest> request{};
   GroupId group{};
   MonotonicTime deadline{};
+  std::optional<SlotRange> slots{};  // of the partition; set only in a cluster
   // These are settings of the keyspace.
   size_t value_bytes_max = 0;
   bool allows_scripts = false;

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "common/random.h"
+#include "server/redis/execution/large_reads.h"
 #include "server/redis/execution/page_sweeper.h"
 #include "server/redis/execution/page_sweepers.h"
 #include "server/redis/execution/partition_executor.h"
@@ -28,19 +29,29 @@ bool AnyCommand(const internal::v1::ExecuteRequest& request, bool (*test)(const 
   });
 }
 
+std::vector<ExecutorLoop> LoopsOf(const Runtime& runtime) {
+  std::vector<ExecutorLoop> loops;
+  for (Executor* const loop :
+       runtime.redis.empty() ? std::vector{runtime.background} : runtime.redis) {
+    loops.push_back({loop});
+  }
+  return loops;
+}
+
 }  // namespace
 
 Executors::Executors(const Runtime& runtime, ExecutionParts parts, uint64_t seed)
     : parts_(std::move(parts)),
-      loops_(runtime.redis.empty() ? std::vector{runtime.background} : runtime.redis),
+      loops_(LoopsOf(runtime)),
       seed_(seed),
-      sweepers_(std::make_unique<PageSweepers>(&parts_, this, loops_.front())) {}
+      sweepers_(std::make_unique<PageSweepers>(&parts_, this, loops_.front().tasks)),
+      large_reads_(std::make_unique<LargeReads>(&parts_)) {}
 
 Executors::~Executors() = default;
 
 bool Executors::OnlyReads(const internal::v1::ExecuteRequest& request) {
   // Commands that write are refused with this access, also on a view.
-  return request.access() == internal::v1::REDIS_ACCESS_READ &&
+  return request.access() == internal::v1::REDIS_ACCESS_READ && !request.has_waiter() &&
          !AnyCommand(request,
                      [](const CommandSpec& spec) { return spec.Has(CommandSpec::kNeedsExecutor); });
 }
@@ -75,31 +86,27 @@ void Executors::ReadAfter(const absl::StatusOr<ReadAnswer>& read, bool lineariza
 void Executors::Read(ReplicaView view, bool linearizable, Execution execution) {
   const bool is_slow = AnyCommand(
       *execution.request, [](const CommandSpec& spec) { return spec.Has(CommandSpec::kScans); });
-  if (!is_slow && TryRead(view, {.linearizable = linearizable}, execution)) {
-    return;
-  }
-  PostRead(std::move(view), linearizable, is_slow, std::move(execution));
+  const SnapshotRecords::Options options{.may_block = is_slow,
+                                         .linearizable = linearizable,
+                                         .may_read_much = is_slow,
+                                         .may_hold_much = false};
+  is_slow ? PostRead(std::move(view), options, std::move(execution))
+          : TryRead(std::move(view), options, std::move(execution));
 }
 
-void Executors::PostRead(ReplicaView view, bool linearizable, bool is_slow, Execution execution) {
+void Executors::PostRead(ReplicaView view, SnapshotRecords::Options options, Execution execution) {
   const GroupId group = execution.group;
-  parts_.host->PostRead(
-      group, is_slow,
-      [this, linearizable, is_slow, view = std::move(view),
-       execution = std::move(execution)]() mutable {
-        if (!TryRead(view,
-                     {.may_block = true, .linearizable = linearizable, .may_read_much = is_slow},
-                     execution)) {
-          PostRead(std::move(view), linearizable, /*is_slow=*/true, std::move(execution));
-        }
-      });
+  Task read = [this, options, view = std::move(view), execution = std::move(execution)]() mutable {
+    TryRead(std::move(view), options, std::move(execution));
+  };
+  options.may_hold_much ? large_reads_->Post(group, std::move(read))
+                        : parts_.host->PostRead(group, options.may_read_much, std::move(read));
 }
 
-bool Executors::TryRead(const ReplicaView& view, SnapshotRecords::Options options,
-                        Execution& execution) {
+void Executors::TryRead(ReplicaView view, SnapshotRecords::Options options, Execution execution) {
   using enum SnapshotRecords::Obstacle;
   SeededRandom random(++seed_);
-  if (!options.may_block || !options.may_read_much) {
+  if (!options.may_read_much) {
     options.quick_until =
         parts_.clock->Now() + (options.may_block ? kQuickReadTime : kInlineReadTime);
   }
@@ -109,8 +116,15 @@ bool Executors::TryRead(const ReplicaView& view, SnapshotRecords::Options option
     Submit(std::move(execution));
   } else if (records.obstacle() == kNone) {
     execution.done(std::move(response));
+  } else {
+    const bool is_large = records.obstacle() == kLarge;
+    PostRead(std::move(view),
+             {.may_block = true,
+              .linearizable = options.linearizable,
+              .may_read_much = options.may_block || is_large,
+              .may_hold_much = is_large},
+             std::move(execution));
   }
-  return records.obstacle() != kSlowRead && records.obstacle() != kSlowRun;
 }
 
 void Executors::Evict(GroupId group, std::vector<std::string> keys, bool only_with_ttl,
@@ -164,34 +178,35 @@ void Executors::SubmitWithRoom(Execution execution) {
 }
 
 void Executors::Submit(Execution execution) {
-  PartitionExecutor* executor = nullptr;
+  std::shared_ptr<PartitionExecutor> executor;
   {
     const MutexLock lock(&mutex_);
-    std::unique_ptr<PartitionExecutor>& known = executors_[execution.group];
+    std::shared_ptr<PartitionExecutor>& known = executors_[execution.group];
     if (known == nullptr) {
-      known = std::make_unique<PartitionExecutor>(&parts_, sweepers_.get(),
-                                                  loops_[executors_.size() % loops_.size()],
-                                                  execution.group, ++seed_);
+      std::erase_if(executors_, [](const auto& each) { return each.second.use_count() == 1; });
+      known = std::make_shared<PartitionExecutor>(
+          &parts_, sweepers_.get(), &loops_[++added_ % loops_.size()], execution.group, ++seed_);
       if (is_stopped_) {
         known->Close();
       }
     }
-    executor = known.get();
+    executor = known;
   }
   executor->Submit(std::move(execution));
 }
 
 void Executors::Stop() {
   sweepers_->SetReplicas({});
-  std::vector<PartitionExecutor*> all;
+  large_reads_->Close();
+  std::vector<std::shared_ptr<PartitionExecutor>> all;
   {
     const MutexLock lock(&mutex_);
     is_stopped_ = true;
     for (const auto& [group, executor] : executors_) {
-      all.push_back(executor.get());
+      all.push_back(executor);
     }
   }
-  for (PartitionExecutor* const executor : all) {
+  for (const auto& executor : all) {
     executor->Close();
   }
 }

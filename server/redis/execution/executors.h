@@ -15,6 +15,8 @@
 
 namespace quorate::redis {
 
+struct ExecutorLoop;
+class LargeReads;
 class PageSweepers;
 class PartitionExecutor;
 
@@ -46,23 +48,24 @@ class Executors final : public RedisEvictor {
 
  private:
   void Read(ReplicaView view, bool linearizable, Execution execution);
-  // A request that reads much starts again as a slow one. Only a few readers run those, since all
-  // of them together could build a gigabyte of replies.
-  void PostRead(ReplicaView view, bool linearizable, bool is_slow, Execution execution);
-  // Returns false, and leaves `execution` as it is, if the request needs more than `options` allow.
-  bool TryRead(const ReplicaView& view, SnapshotRecords::Options options, Execution& execution);
+  void PostRead(ReplicaView view, SnapshotRecords::Options options, Execution execution);
+  // A request that needs more than `options` allow starts again: first on any reader, then on one
+  // of the few for slow reads, and at last in turn with the other large ones.
+  void TryRead(ReplicaView view, SnapshotRecords::Options options, Execution execution);
   // In a cache, a request that may add data first waits for room.
   void SubmitWithRoom(Execution execution);
   void Submit(Execution execution);
 
   const ExecutionParts parts_;
-  const std::vector<Executor*> loops_;
+  std::vector<ExecutorLoop> loops_;
   std::atomic<uint64_t> seed_;
   const std::unique_ptr<PageSweepers> sweepers_;
+  const std::unique_ptr<LargeReads> large_reads_;
 
   Mutex mutex_;
-  // They are never removed, and take a few kilobytes while this node does not lead.
-  std::map<GroupId, std::unique_ptr<PartitionExecutor>> executors_ ABSL_GUARDED_BY(mutex_);
+  // The idle ones of groups that this node no longer leads are removed when another is added.
+  std::map<GroupId, std::shared_ptr<PartitionExecutor>> executors_ ABSL_GUARDED_BY(mutex_);
+  size_t added_ ABSL_GUARDED_BY(mutex_) = 0;
   bool is_stopped_ ABSL_GUARDED_BY(mutex_) = false;
 };
 

@@ -1,186 +1,21 @@
 #include "server/redis/execution/executors.h"
 
-#include <chrono>
-#include <deque>
-#include <initializer_list>
-#include <iterator>
-#include <memory>
-#include <sstream>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "proto/error_detail.h"
 #include "server/cache/redis_keys.h"
 #include "server/redis/collections/test_audit.h"
 #include "server/redis/execution/orphan_finder.h"
 #include "server/redis/execution/page_sweepers.h"
+#include "server/redis/execution/test_executors.h"
 #include "server/redis/execution/watch_table.h"
 #include "server/redis/stored_key.h"
-#include "server/replication/testing/test_cluster.h"
 
 namespace quorate::redis {
 namespace {
-
-using internal::v1::ExecuteRequest;
-using internal::v1::ExecuteResponse;
-using std::chrono::milliseconds;
-using std::chrono::seconds;
-using ::testing::HasSubstr;
-using Sent = testing::PendingAnswer<ExecuteResponse>;
-
-constexpr GroupId kRedisGroup{testing::TestCluster::kGroup};
-
-internal::v1::RedisCommand CommandOf(const std::string& line) {
-  internal::v1::RedisCommand command;
-  std::istringstream words(line);
-  command.mutable_arguments()->Add(std::istream_iterator<std::string>(words), {});
-  return command;
-}
-
-// Each script increments the key "ran", and then takes as many milliseconds as its text says.
-class SlowScripts final : public ScriptRunner {
- public:
-  explicit SlowScripts(testing::NodeClock* clock) : clock_(clock) {}
-
-  void Run(const Call& call) override {
-    Records& records = *call.environment.records;
-    RunCommand(call.environment, CommandOf("INCR ran"), call.reply, nullptr);
-    const int steps = 100 * std::stoi(std::string(call.arguments[1]));
-    for (int i = 0; i < steps && records.status().ok(); ++i) {
-      clock_->JumpAfterNextLook(std::chrono::microseconds(10));
-      records.CheckCaller();
-    }
-  }
-
- private:
-  testing::NodeClock* const clock_;
-};
-
-// A millisecond passes with each reading.
-struct BusyClock final : Clock {
-  MonotonicTime Now() const override { return base->Now() + milliseconds(++readings); }
-  WallMicros WallNow() const override { return base->WallNow(); }
-
-  const Clock* base = nullptr;
-  mutable int readings = 0;
-};
-
-// Three replicas with an executor each. Node 1 leads at first.
-class ExecutorsTest : public ::testing::Test {
- protected:
-  explicit ExecutorsTest(const ReplicaHost::Options& options = {.election_timeout_min = seconds(2),
-                                                                .election_timeout_max = seconds(3)})
-      : cluster_(3, options) {
-    cluster_.Begin();
-    for (uint64_t id = 1; id <= 3; ++id) {
-      executors_.push_back(NewExecutors(id));
-    }
-    EXPECT_EQ(Run(1, "DEL none"), ":0\r\n");
-  }
-  ~ExecutorsTest() override {
-    for (uint64_t id = 1; id <= 3; ++id) {
-      executors_[id - 1]->Stop();
-      cluster_.node(id).Stop();
-    }
-  }
-
-  std::unique_ptr<Executors> NewExecutors(uint64_t id, const Clock* clock = nullptr) {
-    testing::TestNode& node = cluster_.node(id);
-    Runtime runtime;
-    runtime.redis = {&loops_.emplace_back(&cluster_.scheduler)};
-    return std::make_unique<Executors>(
-        runtime,
-        ExecutionParts{.clock = clock != nullptr ? clock : &node.clock,
-                       .host = node.host.get(),
-                       .data = node.data.get(),
-                       .scripts = [&node] { return std::make_unique<SlowScripts>(&node.clock); }},
-        loops_.size() << 32);
-  }
-
-  static ExecuteRequest Reads(std::initializer_list<std::string> lines) {
-    ExecuteRequest request;
-    for (const std::string& line : lines) {
-      *request.add_commands() = CommandOf(line);
-    }
-    return request;
-  }
-  ExecuteRequest Writes(std::initializer_list<std::string> lines) {
-    ExecuteRequest request = Reads(lines);
-    request.set_access(internal::v1::REDIS_ACCESS_STORE);
-    ++sequence_;
-    *request.mutable_header()->mutable_request_id() =
-        testing::MakeRequestId('c', sequence_, sequence_);
-    return request;
-  }
-  static ExecuteRequest RetryOf(ExecuteRequest request) {
-    request.set_retry(true);
-    return request;
-  }
-  ExecuteRequest ExecAfter(const Sent& watch, const std::string& line) {
-    ExecuteRequest request = Writes({"EXEC"});
-    *request.mutable_commands(0)->add_queued() = CommandOf(line);
-    *request.mutable_commands(0)->mutable_watched() = cluster_.Await(watch)->watched();
-    return request;
-  }
-
-  Sent Send(uint64_t node, const ExecuteRequest& request, Duration timeout = seconds(5)) {
-    auto sent = std::make_shared<testing::Pending<ExecuteResponse>>();
-    executors_[node - 1]->Execute({.request = std::make_shared<const ExecuteRequest>(request),
-                                   .group = kRedisGroup,
-                                   .deadline = cluster_.node(node).clock.Now() + timeout,
-                                   .value_bytes_max = size_t{4} << 20,
-                                   .allows_scripts = true,
-                                   .done = [sent](absl::StatusOr<ExecuteResponse> answer) {
-                                     sent->answer = std::move(answer);
-                                   }});
-    return sent;
-  }
-  // Sends the request, and lets it run in a batch of its own.
-  Sent Start(uint64_t node, const ExecuteRequest& request) {
-    Sent sent = Send(node, request);
-    cluster_.scheduler.RunDue();
-    return sent;
-  }
-  std::string TextOf(const Sent& sent) {
-    const auto answer = cluster_.Await(sent);
-    return answer.ok()                                              ? answer->replies()
-           : OutcomeOf(answer.status()) == kv::v1::OUTCOME_NOT_DONE ? "not done"
-                                                                    : "unknown";
-  }
-  std::string Run(uint64_t node, const ExecuteRequest& request) {
-    return TextOf(Send(node, request));
-  }
-  std::string Run(uint64_t node, const std::string& line) { return Run(node, Writes({line})); }
-
-  uint64_t LastIndex() { return cluster_.Status(1, false).front().last_index(); }
-  uint64_t ReplaceLeader() {
-    cluster_.Isolate(1);
-    return cluster_.AwaitLeader(1);
-  }
-  // Makes an ExpireCommand overtake the request's entry, `jump` after the request has run.
-  Sent RunJustBefore(Duration jump, const ExecuteRequest& request) {
-    cluster_.scheduler.RunDue();
-    Sent sent = Send(1, request);
-    loops_[0].Post([this, jump] { Jump(jump); });
-    internal::v1::Command expire;
-    expire.mutable_expire()->set_rows_max(10);
-    cluster_.Write(1, expire);
-    return sent;
-  }
-  void Jump(Duration jump) {
-    cluster_.node(1).clock.JumpAfterNextLook(jump);
-    (void)cluster_.node(1).clock.Now();
-  }
-
-  BusyClock busy_clock_;
-  testing::TestCluster cluster_;
-  std::deque<ManualLoop> loops_;
-  std::vector<std::unique_ptr<Executors>> executors_;
-  uint64_t sequence_ = 0;
-};
 
 TEST_F(ExecutorsTest, WritesOfOneKeyShareAnEntry) {
   const uint64_t before = LastIndex();
@@ -400,6 +235,58 @@ TEST_F(ExecutorsTest, RequestsEndAtTheirDeadlinesAndAtAStop) {
   ASSERT_TRUE(patient->answer);
   EXPECT_EQ(TextOf(patient), "unknown");
   EXPECT_EQ(Run(1, "INCR n"), "not done");
+}
+
+TEST_F(ExecutorsTest, RunsOnlyTheLeadingCommandsOfItsPartition) {
+  slots_ = {0, kRedisSlots};
+  const ExecuteRequest before = Writes({"INCR b", "INCR a"});  // slots 3300 and 15495
+  EXPECT_EQ(Run(1, before), ":1\r\n:1\r\n");
+  slots_ = {0, 8192};
+  EXPECT_EQ(Run(1, RetryOf(before)), ":1\r\n:1\r\n");
+  EXPECT_EQ(Run(1, RetryOf(Writes({"INCR b", "INCR a", "INCR b"}))), ":2\r\n");
+  EXPECT_EQ(Run(1, Reads({"GET b", "GET a"})), "$1\r\n2\r\n");
+  ExecuteRequest walk = Reads({"DBSIZE", "GET b"});
+  walk.mutable_commands(0)->set_slots_end(kRedisSlots);
+  const auto part = cluster_.Await(Send(1, walk));
+  EXPECT_EQ(part->replies(), ":1\r\n");
+  EXPECT_EQ(part->next_slot(), 8192u);
+}
+
+TEST_F(ExecutorsTest, FencedReplicaAnswersNothingUntilTheFenceIsLifted) {
+  Run(1, "SET a 1");
+  ASSERT_TRUE(StepOfCopy(internal::v1::CopyCommand::KIND_FENCE, 0).ok());
+  for (const ExecuteRequest& request :
+       {Reads({"GET a"}), Writes({"SETNX a 2"}), Writes({"INCR a"})}) {
+    EXPECT_EQ(Run(1, request), "not done");
+  }
+  ASSERT_TRUE(StepOfCopy(internal::v1::CopyCommand::KIND_LIFT, 1).ok());
+  EXPECT_EQ(Run(1, "INCR a"), ":2\r\n");
+}
+
+TEST_F(ExecutorsTest, KeysThatKeepExpiringDoNotPreventAFence) {
+  int refused = 0;
+  for (int i = 0; i < 150; ++i) {
+    cluster_.scheduler.RunFor(milliseconds(10));
+    Run(1, "SET " + std::to_string(i) + " 1 PX 10");
+    refused += StepOfCopy(internal::v1::CopyCommand::KIND_SETTLE, 0).ok() ? 0 : 1;
+  }
+  EXPECT_EQ(refused, 0);
+}
+
+TEST_F(ExecutorsTest, LargeReadsTakeTurnsAndAScanPassesThem) {
+  Run(1, "SADD s " + std::string(100'000, 'x'));
+  std::vector<Sent> large(3);
+  for (Sent& each : large) {
+    each = Send(1, Reads({"SRANDMEMBER s -60", "DBSIZE"}));
+  }
+  Sent scan;
+  on_next_answer_ = [&] {
+    scan = Send(1, Reads({"SCAN 0"}));
+    on_next_answer_ = [&] { EXPECT_TRUE(scan->answer); };
+  };
+  EXPECT_GT(TextOf(large[2]).size(), 6'000'000u);
+  EXPECT_EQ(Run(1, Reads({"SCARD s", "SRANDMEMBER s -60"})), ":1\r\n");
+  EXPECT_THAT(Run(1, Reads({"SRANDMEMBER s -200"})), HasSubstr("exceed 17 MiB"));
 }
 
 class ForgetfulExecutorsTest : public ExecutorsTest {

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "common/status_macros.h"
+#include "server/redis/collections/collection_header.h"
 #include "server/redis/stored_key.h"
 #include "server/storage/data_store.h"
 
@@ -16,11 +17,6 @@ constexpr Duration kSearchTimeMax = std::chrono::milliseconds(20);
 constexpr size_t kSearchBytesMax = size_t{4} << 20;
 // A full cache asks for a walk before each eviction. One in vain rests this many times as long.
 constexpr int kRestPerWalk = 10;
-
-// Returns where the next page begins, or nothing after the last.
-std::string KeyAfterPage(const DataPage& page) {
-  return page.more ? (page.through.empty() ? page.entries.back().key : page.through) + '\0' : "";
-}
 
 }  // namespace
 
@@ -104,7 +100,7 @@ absl::Status OrphanFinder::Walk(const Search& search, uint64_t applied_index) {
   for (const DataPage::Entry& owner : owners.entries) {
     suspects_.try_emplace(owner.key.substr(1), Suspect{.is_from_walk = true});
   }
-  walk_from_ = KeyAfterPage(owners);
+  walk_from_ = owners.NextKey();
   return absl::OkStatus();
 }
 
@@ -135,7 +131,7 @@ absl::StatusOr<bool> OrphanFinder::Examine(const std::string& id, Suspect* suspe
                                 .keys_only = true,
                                 .is_time_up = search->is_time_up};
   ASSIGN_OR_RETURN(DataPage pages, parts_.data->ReadPage(search->snapshot, replica_, request));
-  suspect->from = KeyAfterPage(pages);
+  suspect->from = pages.NextKey();
   for (DataPage::Entry& page : pages.entries) {
     search->bytes += page.stored.value_bytes;
     search->keys.push_back(std::move(page.key));

@@ -9,6 +9,7 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "common/executor.h"
 #include "internal/v1/command.pb.h"
@@ -40,8 +41,8 @@ struct Overlay {
     uint64_t alive_until_us = 0;  // as in EffectsCommand
     size_t bytes = 0;
     size_t string_bytes = 0;
-    size_t collection_bytes = 0;
     bool adds_data = false;
+    std::vector<internal::v1::PublishedMessage> messages{};
   };
 
   // Adds a write to the next entry.
@@ -61,6 +62,7 @@ struct Overlay {
     effects->set_id(next.id);
     effects->set_alive_until_us(next.alive_until_us);
     effects->set_adds_no_data(!next.adds_data);
+    effects->mutable_messages()->Add(next.messages.begin(), next.messages.end());
     for (const auto& [key, write] : writes) {
       if (write.entry != next.id) {
         continue;

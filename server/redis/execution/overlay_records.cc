@@ -6,7 +6,9 @@
 
 #include "common/routing_key.h"
 #include "fmt/format.h"
+#include "server/redis/collections/collection_header.h"
 #include "server/redis/execution/orphan_finder.h"
+#include "server/redis/execution/wakeup_exchange.h"
 #include "server/redis/stored_key.h"
 #include "server/replication/applying/rewrites.h"
 #include "server/replication/expiry_time.h"
@@ -17,8 +19,6 @@ namespace {
 // Replies are stored for retries, so a request of many large ones is split.
 constexpr size_t kWriteResponseBytes = size_t{32} << 10;
 constexpr size_t kScannedWriteBytes = 256;
-// A pop rewrites several pages, and a full disk must still let a queue drain.
-constexpr size_t kRewrittenPageBytesMax = size_t{64} << 10;
 
 }  // namespace
 
@@ -29,15 +29,25 @@ uint64_t OverlayRecords::BeginCommand() {
 }
 
 bool OverlayRecords::EndCommand(internal::v1::ExecuteResponse* response) {
+  const std::optional<Awaited> awaited = std::exchange(awaited_, std::nullopt);
+  if (awaited) {
+    response->set_blocks_ms(awaited->timeout_ms);
+  }
+  WakeClients(awaited);
+  for (internal::v1::PublishedMessage& message : std::exchange(messages_, {})) {
+    Overlay::NextEntry& next = overlay_->next;
+    next.bytes += PendingWrite::kOverheadBytes + message.ByteSizeLong();
+    next.messages.push_back(std::move(message));
+  }
   while (!writes_.empty()) {
     auto write = writes_.extract(writes_.begin());
     if (const std::optional<Record>& record = write.mapped().record) {
       Overlay::NextEntry& next = overlay_->next;
       const bool is_string =
           write.key().starts_with(kUserKeyKind) && record->value.starts_with(kStringType);
-      (is_string ? next.string_bytes : next.collection_bytes) += record->value.size();
-      next.adds_data |= may_store_ || next.string_bytes > kSmallRewriteBytes ||
-                        next.collection_bytes > kRewrittenPageBytesMax;
+      // Pages do not count: a pop rewrites several, and a full disk must still let a queue drain.
+      next.string_bytes += is_string ? record->value.size() : 0;
+      next.adds_data |= may_store_ || next.string_bytes > kSmallRewriteBytes;
     }
     overlay_->Add(std::move(write.key()), std::move(write.mapped()));
   }
@@ -46,6 +56,23 @@ bool OverlayRecords::EndCommand(internal::v1::ExecuteResponse* response) {
     (*response->add_watched() = overlay_->watches.Watch(key)).set_due_us(due_us);
   }
   return response->replies().size() < kWriteResponseBytes && overlay_->next.bytes < kEntryBytes;
+}
+
+void OverlayRecords::WakeClients(const std::optional<Awaited>& awaited) const {
+  if (parts_.wakeups == nullptr) {
+    return;
+  }
+  // Its writes wake nobody, or two blocked clients could wake each other for ever.
+  if (awaited) {
+    parts_.wakeups->NoteBlocked(execution_, *awaited);
+    return;
+  }
+  for (const auto& [key, write] : writes_) {
+    if (const std::optional<Record>& record = write.record; key.starts_with(kUserKeyKind)) {
+      parts_.wakeups->NoteWrite(execution_, key, record ? record->value[0] : '\0');
+    }
+  }
+  parts_.wakeups->NoteAnswered(execution_);
 }
 
 const PendingWrite* OverlayRecords::FindPending(std::string_view key) const {
@@ -153,7 +180,20 @@ void OverlayRecords::Write(std::string_view key, std::optional<Record> record) {
   place->second = {.record = std::move(record),
                    .indexed_due_us = key == indexed_key_ ? indexed_due_us_ : 0,
                    .entry = overlay_->next.id};
-  written_bytes_ += place->second.BytesWith(key);
+  CountWritten(place->second.BytesWith(key));
+}
+
+void OverlayRecords::Publish(std::string_view channel, std::string_view payload) {
+  CountWritten(PendingWrite::kOverheadBytes + channel.size() + payload.size());
+  if (status().ok()) {
+    internal::v1::PublishedMessage& message = messages_.emplace_back();
+    message.set_channel(std::string(channel));
+    message.set_payload(std::string(payload));
+  }
+}
+
+void OverlayRecords::CountWritten(size_t bytes) {
+  written_bytes_ += bytes;
   if (written_bytes_ > kWrittenBytesMax) {
     ExceedLimit(fmt::format("ERR a command, MULTI or script may write {} MiB; nothing was changed",
                             kWrittenBytesMax >> 20));

@@ -34,6 +34,8 @@ class OverlayRecords final : public SnapshotRecords {
   RecordPage Scan(std::string_view begin, std::string_view end, size_t limit) override;
   void Put(std::string_view key, Record record) override { Write(key, std::move(record)); }
   void Remove(std::string_view key) override { Write(key, std::nullopt); }
+  void Publish(std::string_view channel, std::string_view payload) override;
+  void Block(const Awaited& awaited) override { awaited_ = awaited; }
   void Watch(std::string_view key) override;
   [[nodiscard]] bool IsUnchanged(const internal::v1::WatchedKey& watched) const override;
 
@@ -51,6 +53,8 @@ class OverlayRecords final : public SnapshotRecords {
   [[nodiscard]] bool Expires(std::string_view key, uint64_t due_us);
   void Write(std::string_view key, std::optional<Record> record);
   void NoteReplaced(std::string_view key, std::string_view value);
+  void CountWritten(size_t bytes);
+  void WakeClients(const std::optional<Awaited>& awaited) const;
   void CountRead(size_t pending_bytes);
 
   Overlay* const overlay_;
@@ -61,6 +65,8 @@ class OverlayRecords final : public SnapshotRecords {
   std::vector<std::string> dropped_;
   // The rest concerns the current command.
   PendingWrites writes_;
+  std::vector<internal::v1::PublishedMessage> messages_;
+  std::optional<Awaited> awaited_;
   size_t written_bytes_ = 0;
   size_t pending_read_bytes_ = 0;
   std::vector<std::pair<std::string, uint64_t>> watched_;  // with their due times

@@ -86,7 +86,7 @@ void PartitionExecutor::Enqueue(Queued queued) {
   if (refused != nullptr) {
     refused(ExecutorStopping());
   } else {
-    Burst::AtEnd([this] { loop_->Post([this] { Drain(); }); });
+    Burst::AtEnd([self = shared_from_this()] { self->loop_->Post([self] { self->Drain(); }); });
   }
 }
 
@@ -101,7 +101,7 @@ void PartitionExecutor::Post(Task event) {
       return;
     }
   }
-  loop_->Post([this] { Drain(); });
+  loop_->Post([self = shared_from_this()] { self->Drain(); });
 }
 
 void PartitionExecutor::Close() {
@@ -160,7 +160,7 @@ void PartitionExecutor::Advance() {
   if (!queue_.empty()) {
     chain_.needs_begin() ? BeginChain() : Confirm();
   } else if (!slow_.empty()) {
-    slow_turn_.StartAt(loop_, slow_ended_ + slow_took_, [this] {
+    slow_turn_.StartAt(loop_, slow_ended_ + slow_took_, [this, self = shared_from_this()] {
       Post([] {});
       return std::nullopt;
     });
@@ -184,30 +184,34 @@ MonotonicTime PartitionExecutor::QuickUntil(const Queued& queued, MonotonicTime 
 
 void PartitionExecutor::BeginChain() {
   const MonotonicTime now = parts_.clock->Now();
-  ticks_.StartAt(loop_, now + kTickInterval, [this]() -> PeriodicTask::NextRun {
-    bool goes_on = false;
-    gate_.Run([&] { goes_on = Tick(); });
-    return goes_on ? std::optional(parts_.clock->Now() + kTickInterval) : std::nullopt;
-  });
+  ticks_.StartAt(
+      loop_, now + kTickInterval, [this, self = shared_from_this()]() -> PeriodicTask::NextRun {
+        bool goes_on = false;
+        gate_.Run([&] { goes_on = Tick(); });
+        return goes_on ? std::optional(parts_.clock->Now() + kTickInterval) : std::nullopt;
+      });
   term_ = parts_.host->LedTerm(group_);
   awaits_host_ = true;
   const uint64_t id = random_.Next() >> 1;  // later ids must not overflow
+  const SlotRange slots = queue_.front().execution.slots.value_or(SlotRange{0, kRedisSlots});
+  const size_t partitions = kRedisSlots / (slots.end - slots.first);
   internal::v1::Command command;
   command.mutable_effects()->set_id(id);
   command.mutable_effects()->set_adds_no_data(true);
-  parts_.host->Write(group_, std::move(command), {.deadline = now + kHostTimeout},
-                     [this, id](absl::StatusOr<WriteAnswer> answer) {
-                       Post([this, id, answer = std::move(answer)] {
-                         awaits_host_ = false;
-                         if (!answer.ok()) {
-                           FailQueued(WithOutcome(answer.status(), kv::v1::OUTCOME_NOT_DONE));
-                           return;
-                         }
-                         chain_.Begin(id);
-                         overlay_ = {.watches = WatchTable(random_.Next()),
-                                     .time_zero = answer->time_zero};
-                       });
-                     });
+  parts_.host->Write(
+      group_, std::move(command), {.deadline = now + kHostTimeout},
+      [this, self = shared_from_this(), id, partitions](absl::StatusOr<WriteAnswer> answer) {
+        Post([this, id, partitions, answer = std::move(answer)] {
+          awaits_host_ = false;
+          if (!answer.ok()) {
+            FailQueued(WithOutcome(answer.status(), kv::v1::OUTCOME_NOT_DONE));
+            return;
+          }
+          chain_.Begin(id);
+          overlay_ = {.watches = WatchTable(random_.Next(), partitions),
+                      .time_zero = answer->time_zero};
+        });
+      });
 }
 
 void PartitionExecutor::Confirm() {
@@ -221,7 +225,7 @@ void PartitionExecutor::Confirm() {
   }
   awaits_host_ = true;
   parts_.host->Get(group_, "", {.deadline = parts_.clock->Now() + kHostTimeout},
-                   [this](const absl::StatusOr<ReadAnswer>& read) {
+                   [this, self = shared_from_this()](const absl::StatusOr<ReadAnswer>& read) {
                      Post([this, view = read.ok() ? parts_.host->ViewAfter(*read) : read.status()] {
                        awaits_host_ = false;
                        view.ok() ? RunBatch(*view) : FailQueued(view.status());
@@ -278,7 +282,7 @@ void PartitionExecutor::RunOne(Queued queued, Draft* draft) {
     return;
   }
   if (execution.allows_scripts && scripts_ == nullptr && parts_.scripts) {
-    scripts_ = parts_.scripts();
+    scripts_ = ScriptsFor(execution);
   }
   const size_t written_before = overlay_.next.bytes;
   const MonotonicTime begun = parts_.clock->Now();
@@ -311,6 +315,19 @@ void PartitionExecutor::RunOne(Queued queued, Draft* draft) {
     SweepAfter(records.TakeDropped(), &execution);
     Hold(std::move(execution), *std::move(response), overlay_.next.bytes > written_before, draft);
   }
+}
+
+std::shared_ptr<ScriptRunner> PartitionExecutor::ScriptsFor(const Execution& execution) {
+  if (!execution.slots) {
+    return parts_.scripts();
+  }
+  std::erase_if(shared_->cluster_scripts, [](const auto& each) { return each.second.expired(); });
+  auto& known = shared_->cluster_scripts[execution.request->header().keyspace()];
+  std::shared_ptr<ScriptRunner> scripts = known.lock();
+  if (scripts == nullptr) {
+    known = scripts = parts_.scripts();
+  }
+  return scripts;
 }
 
 void PartitionExecutor::SweepAfter(std::vector<std::string> ids, Execution* execution) const {
@@ -359,16 +376,16 @@ void PartitionExecutor::Propose(Draft draft) {
   if (batch.is_logged) {
     overlay_.CopyNextEntryTo(draft.command.mutable_effects());
     draft.command.mutable_effects()->set_after(chain_.last_id());
-    parts_.host->Write(group_, std::move(draft.command),
-                       {.deadline = parts_.clock->Now() + kHostTimeout},
-                       [this, id = batch.id](absl::StatusOr<WriteAnswer> result) {
-                         Post([this, id, result = std::move(result)]() mutable {
-                           if (IsForLackOfSpace(result.status())) {
-                             one_by_one_until_ = parts_.clock->Now() + kOneByOneTime;
-                           }
-                           chain_.OnResult(id, std::move(result));
-                         });
-                       });
+    parts_.host->Write(
+        group_, std::move(draft.command), {.deadline = parts_.clock->Now() + kHostTimeout},
+        [this, self = shared_from_this(), id = batch.id](absl::StatusOr<WriteAnswer> result) {
+          Post([this, id, result = std::move(result)]() mutable {
+            if (IsForLackOfSpace(result.status())) {
+              one_by_one_until_ = parts_.clock->Now() + kOneByOneTime;
+            }
+            chain_.OnResult(id, std::move(result));
+          });
+        });
   }
   chain_.Add(std::move(batch));
 }
@@ -379,7 +396,8 @@ void PartitionExecutor::Prefetch(Queued queued, ReplicaId replica, std::string m
   ++(is_page ? queued.page_misses : queued.misses);
   parts_.host->PostRead(
       group_, /*slow=*/false,
-      [this, replica, queued = std::move(queued), missed_key = std::move(missed_key)]() mutable {
+      [this, self = shared_from_this(), replica, queued = std::move(queued),
+       missed_key = std::move(missed_key)]() mutable {
         size_t bytes = 0;
         const auto fetch = [&](const std::string& key) {
           if (bytes < kPrefetchedBytesMax && parts_.clock->Now() < queued.execution.deadline) {
@@ -392,7 +410,9 @@ void PartitionExecutor::Prefetch(Queued queued, ReplicaId replica, std::string m
             std::ranges::for_each(command.arguments(), fetch);
           }
           ForEachKey(command, [&](const CommandSpec& /*spec*/, uint32_t database,
-                                  std::string_view name) { fetch(StoredKey(database, name)); });
+                                  std::string_view name) {
+            fetch(queued.execution.slots ? StoredKeyInCluster(name) : StoredKey(database, name));
+          });
         }
         Enqueue(std::move(queued));
       });

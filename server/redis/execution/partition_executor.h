@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <deque>
+#include <map>
 #include <memory>
 #include <string>
 #include <vector>
@@ -19,17 +20,30 @@ namespace quorate::redis {
 
 class PageSweepers;
 
+// What the executors on one loop share. Only that loop uses the map.
+struct ExecutorLoop {
+  Executor* tasks = nullptr;
+  // By keyspace. A Lua state for each partition of a cluster would take too much memory.
+  std::map<std::string, std::weak_ptr<ScriptRunner>> cluster_scripts{};
+};
+
 // Runs the requests for one partition at its leader, one at a time and ahead of the log, and
 // proposes what they change. docs/internals/redis.md has the rules. It never runs a request again
 // after a failure: the client's node does that.
 //
-// Executors owns it, and closes it before the node's loops stop. Any thread may call it.
-class PartitionExecutor {
+// Executors owns it, and closes it before the node's loops stop. Its pending tasks share ownership,
+// and there is one as long as it leads or has requests. Any thread may call it.
+class PartitionExecutor : public std::enable_shared_from_this<PartitionExecutor> {
  public:
   // The pointers must outlive it.
-  PartitionExecutor(const ExecutionParts* parts, const PageSweepers* sweepers, Executor* loop,
+  PartitionExecutor(const ExecutionParts* parts, const PageSweepers* sweepers, ExecutorLoop* loop,
                     GroupId group, uint64_t seed)
-      : parts_(*parts), sweepers_(sweepers), loop_(loop), group_(group), random_(seed) {}
+      : parts_(*parts),
+        sweepers_(sweepers),
+        shared_(loop),
+        loop_(loop->tasks),
+        group_(group),
+        random_(seed) {}
 
   // Admission control limits how many requests wait here.
   void Submit(Execution execution);
@@ -59,6 +73,7 @@ class PartitionExecutor {
   void Confirm();
   void RunBatch(const ReplicaView& view);
   void RunOne(Queued queued, Draft* draft);
+  [[nodiscard]] std::shared_ptr<ScriptRunner> ScriptsFor(const Execution& execution);
   // Has these collections swept once the request has been applied.
   void SweepAfter(std::vector<std::string> ids, Execution* execution) const;
   static void Hold(Execution execution, internal::v1::ExecuteResponse response, bool has_written,
@@ -71,6 +86,7 @@ class PartitionExecutor {
 
   const ExecutionParts& parts_;
   const PageSweepers* const sweepers_;
+  ExecutorLoop* const shared_;
   Executor* const loop_;
   const GroupId group_;
 
@@ -99,7 +115,7 @@ class PartitionExecutor {
   bool has_quick_clients_ = false;  // a quick request has run since `slow_ended_`
   int undone_ = 0;                  // requests that turned out slow since then
   PeriodicTask slow_turn_;
-  std::unique_ptr<ScriptRunner> scripts_;  // null until it is needed
+  std::shared_ptr<ScriptRunner> scripts_;  // null until it is needed
   PeriodicTask ticks_;
 };
 

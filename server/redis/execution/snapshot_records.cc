@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "proto/error_detail.h"
+#include "server/redis/collections/collection_header.h"
 #include "server/redis/stored_key.h"
 #include "server/storage/data_store.h"
 
@@ -25,19 +26,33 @@ constexpr size_t kCacheReadsMax = 4096;
 
 }  // namespace
 
-absl::StatusOr<internal::v1::ExecuteResponse> SnapshotRecords::Run(Random* random,
-                                                                   ScriptRunner* scripts) {
-  const internal::v1::ExecuteRequest& request = *execution_.request;
+size_t HeldBytesMaxFor(size_t memory_bytes_max) {
+  return memory_bytes_max == 0 ? kHeldBytesMax : std::min(kHeldBytesMax, memory_bytes_max / 8);
+}
+
+Environment SnapshotRecords::NewEnvironment(Random* random, ScriptRunner* scripts) {
   Environment environment{.records = this,
                           .random = random,
                           .value_bytes_max = execution_.value_bytes_max,
-                          .access = request.access(),
-                          .refusal = request.refusal(),
+                          .held_bytes_max = HeldBytesMaxFor(parts_.memory_bytes_max),
+                          .slots = execution_.slots,
+                          .access = execution_.request->access(),
+                          .refusal = execution_.request->refusal(),
                           .scripts = scripts};
-  if (parts_.memory_bytes_max != 0) {
-    // The executor and a few readers may each hold this much at once.
-    environment.held_bytes_max = std::min(kHeldBytesMax, parts_.memory_bytes_max / 8);
+  if (!options_.may_hold_much) {
+    // The readers are limited by the size of one value already.
+    const size_t modest = kModestReadBytesMax + execution_.value_bytes_max;
+    environment.held_bytes_max = std::min(environment.held_bytes_max, 2 * modest);
+    environment.reply_bytes_max = std::min(environment.reply_bytes_max, modest);
+    environment.lacks_memory = &is_large_;
   }
+  return environment;
+}
+
+absl::StatusOr<internal::v1::ExecuteResponse> SnapshotRecords::Run(Random* random,
+                                                                   ScriptRunner* scripts) {
+  const internal::v1::ExecuteRequest& request = *execution_.request;
+  Environment environment = NewEnvironment(random, scripts);
   internal::v1::ExecuteResponse response;
   ReplyWriter reply(response.mutable_replies(), request.resp3());
   std::string cursor = request.cursor();
@@ -46,15 +61,22 @@ absl::StatusOr<internal::v1::ExecuteResponse> SnapshotRecords::Run(Random* rando
     if (response.answered() > 0 && parts_.clock->Now() >= ends) {
       break;
     }
+    // The client's node may have grouped the commands before a cutover.
+    if (execution_.slots && !execution_.slots->Contains(command.slot())) {
+      break;
+    }
     const size_t replied = reply.size();
     read_bytes_ = 0;
     checks_ = 0;
     environment.now_us = now_us_ = BeginCommand();
     environment.wall_us = parts_.clock->WallNow();
-    execution_.evicts ? Evict(command, reply) : RunCommand(environment, command, reply, &cursor);
+    execution_.evicts ? Evict(command, reply)
+                      : response.set_next_slot(RunCommand(environment, command, reply, &cursor));
     if (!status().ok()) {
       response.mutable_replies()->resize(replied);
-      if (absl::IsOutOfRange(status())) {
+      response.mutable_replies()->shrink_to_fit();
+      obstacle_ = is_large_ ? Obstacle::kLarge : obstacle_;
+      if (absl::IsOutOfRange(status()) && !is_large_) {
         reply.Error(std::string(status().message()));
         response.set_answered(response.answered() + 1);
       } else if (response.answered() == 0) {
@@ -72,7 +94,7 @@ absl::StatusOr<internal::v1::ExecuteResponse> SnapshotRecords::Run(Random* rando
       break;
     }
     response.set_answered(response.answered() + 1);
-    if (!has_room) {
+    if (!has_room || response.next_slot() != 0) {
       break;
     }
   }
@@ -145,9 +167,7 @@ RecordPage SnapshotRecords::ScanStored(std::string_view begin, std::string_view 
     Fail(parts_.host->ReportUnreadable(execution_.group, view_.replica, read.status()));
     return page;
   }
-  if (read->more) {
-    page.next = (read->through.empty() ? read->entries.back().key : read->through) + '\0';
-  }
+  page.next = read->NextKey();
   read_bytes_ += read->through.empty() ? kRecordReadBytes : kScanPageBytes;
   for (auto& [key, stored] : read->entries) {
     read_bytes_ += kRecordReadBytes + stored.value.size();

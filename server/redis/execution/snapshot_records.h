@@ -13,6 +13,9 @@
 
 namespace quorate::redis {
 
+// Returns Environment::held_bytes_max for a node with this memory limit; 0: none.
+[[nodiscard]] size_t HeldBytesMaxFor(size_t memory_bytes_max);
+
 // Runs commands that only read, on a view of a replica. One thread uses it, for one request.
 class SnapshotRecords : public Records {
  public:
@@ -22,18 +25,20 @@ class SnapshotRecords : public Records {
     kSlowRead,  // it needs the disk or more data than its options allow
     kDueKey,    // it has met a key whose deletion must be logged
     kSlowRun,   // it has run beyond Options::quick_until
+    kLarge,     // it needs more memory than its options allow
   };
   struct Options {
     bool may_block = false;
     bool linearizable = true;   // otherwise a key that is due simply counts as absent
     bool may_read_much = true;  // if it may block
+    bool may_hold_much = true;
     MonotonicTime quick_until = MonotonicTime::max();
   };
 
   // The arguments must outlive it.
   SnapshotRecords(const ExecutionParts& parts, const ReplicaView& view, const Execution& execution,
                   Options options)
-      : parts_(parts), view_(view), execution_(execution), options_(options) {}
+      : parts_(parts), execution_(execution), view_(view), options_(options) {}
 
   // Runs the first commands, until one cannot run here or the response is full. An error means that
   // none has run. If there is an obstacle, that error is not meant for the client.
@@ -72,8 +77,10 @@ class SnapshotRecords : public Records {
   [[nodiscard]] size_t read_bytes() const { return read_bytes_; }
 
   const ExecutionParts& parts_;
+  const Execution& execution_;
 
  private:
+  [[nodiscard]] Environment NewEnvironment(Random* random, ScriptRunner* scripts);
   void Evict(const internal::v1::RedisCommand& keys, ReplyWriter& reply);
   [[nodiscard]] bool MayEvict(std::string_view key);
   [[nodiscard]] bool HasLostHeader(std::string_view id);
@@ -82,11 +89,11 @@ class SnapshotRecords : public Records {
   [[nodiscard]] bool IsWanted();
 
   const ReplicaView& view_;
-  const Execution& execution_;
   const Options options_;
   uint64_t now_us_ = 0;
   size_t read_bytes_ = 0;
   int checks_ = 0;  // calls of CheckCaller
+  bool is_large_ = false;
   Record found_;
   Obstacle obstacle_ = Obstacle::kNone;
   std::string missed_key_;

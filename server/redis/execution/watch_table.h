@@ -1,6 +1,7 @@
 #ifndef SERVER_REDIS_EXECUTION_WATCH_TABLE_H_
 #define SERVER_REDIS_EXECUTION_WATCH_TABLE_H_
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <string_view>
@@ -20,14 +21,18 @@ namespace quorate::redis {
 // A PartitionExecutor owns it, and uses it on its loop.
 class WatchTable {
  public:
-  // A row lasts until at least this many other keys have been watched.
+  // A row lasts until at least this many other keys have been watched. The partitions of a cluster
+  // divide the number among them.
   static constexpr size_t kRecentRowsMax = 100'000;
+  static constexpr size_t kRecentRowsMin = 4096;
 
   // `first_row` is random, so that another leader's rows have other numbers.
-  explicit WatchTable(uint64_t first_row = 0) : next_row_(first_row) {}
+  explicit WatchTable(uint64_t first_row = 0, size_t partitions = 1)
+      : next_row_(first_row),
+        recent_rows_max_(std::max(kRecentRowsMax / partitions, kRecentRowsMin)) {}
 
   [[nodiscard]] internal::v1::WatchedKey Watch(std::string_view key) {
-    if (recent_.size() >= kRecentRowsMax) {
+    if (recent_.size() >= recent_rows_max_) {
       older_ = std::exchange(recent_, {});
     }
     internal::v1::WatchedKey watched;
@@ -52,6 +57,7 @@ class WatchTable {
 
  private:
   uint64_t next_row_;
+  size_t recent_rows_max_;
   // From a key's hash to its row's number.
   absl::flat_hash_map<uint64_t, uint64_t> recent_;
   absl::flat_hash_map<uint64_t, uint64_t> older_;

@@ -8,7 +8,7 @@ quorate_library(quorate_redis_scripts
           message_pack_library.cc pattern_library.cc redis_library.cc struct_library.cc
   DEPENDS quorate_redis)
 target_link_libraries(quorate_redis_scripts PRIVATE quorate_runtime absl::flat_hash_map absl::strings fmt::fmt
-  OpenSSL::Crypto ${QUORATE_LUA_CJSON} ${QUORATE_LUA_BITOP} ${QUORATE_LUA})
+  ${QUORATE_LUA_CJSON} ${QUORATE_LUA_BITOP} ${QUORATE_LUA})
 target_include_directories(quorate_redis_scripts SYSTEM PRIVATE ${QUORATE_LUA_HEADERS} ${QUORATE_MSGPACK_HEADERS})
 target_compile_definitions(quorate_redis_scripts PRIVATE MSGPACK_NO_BOOST)
 quorate_without_assertions(quorate_redis_scripts)

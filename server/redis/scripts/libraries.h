@@ -22,8 +22,6 @@ void PushStructLibrary(lua_State* lua);
 // Sets find, match, gmatch and gsub in the table on top of the stack.
 void SetPatternFunctions(lua_State* lua);
 
-[[nodiscard]] std::string Sha1Hex(std::string_view bytes);
-
 }  // namespace quorate::redis::scripts
 
 #endif  // SERVER_REDIS_SCRIPTS_LIBRARIES_H_

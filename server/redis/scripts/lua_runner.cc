@@ -7,6 +7,7 @@
 #include "absl/container/flat_hash_map.h"
 #include "fmt/format.h"
 #include "server/redis/arguments.h"
+#include "server/redis/script_digest.h"
 #include "server/redis/scripts/interpreter.h"
 #include "server/redis/scripts/libraries.h"
 #include "server/redis/stored_key.h"
@@ -137,10 +138,11 @@ class LuaRunner final : public ScriptRunner {
                                    environment.value_bytes_max));
       return nullptr;
     }
-    const std::string sha = scripts::Sha1Hex(text);
+    const std::string sha = Sha1Hex(text);
     const scripts::CompiledScript* script = interpreter().Compile(call, sha, text);
-    if (script == nullptr) {
-      return nullptr;
+    // A script belongs to no slot, so in a cluster the clients' nodes keep the texts.
+    if (script == nullptr || environment.slots) {
+      return script;
     }
     const std::string key = kScriptKind + sha;
     const Record* record = FindRecord(environment, key);

@@ -321,5 +321,17 @@ TEST_F(LuaRunnerTest, RandomPatternsMatchAsInLua) {
   EXPECT_EQ(Eval(script), expected);
 }
 
+TEST_F(LuaRunnerTest, InAClusterKeepsToOneSlotAndStoresNoScript) {
+  records_.environment.slots = {0, kRedisSlots};
+  EXPECT_THAT(records_.Run({"SCRIPT", "LOAD", "return 1"}), HasSubstr(kShaOfReturn1));
+  EXPECT_FALSE(IsKnown());
+  const std::string script = "redis.call('incr', KEYS[1]) return redis.pcall('incr', ARGV[1])";
+  EXPECT_THAT(records_.Run({"EVAL", script, "1", "a", "b"}), StartsWith("-CROSSSLOT"));
+  EXPECT_THAT(Eval("redis.call('select', 1)"), HasSubstr("cluster mode"));
+  EXPECT_THAT(Eval("redis.call('keys', '*')"), HasSubstr("in a cluster"));
+  EXPECT_TRUE(records_.stored.empty());
+  EXPECT_EQ(records_.Run({"EVAL", script, "1", "a", "{a}b"}), ":1\r\n");
+}
+
 }  // namespace
 }  // namespace quorate::redis

@@ -1,9 +1,8 @@
 #include <utility>
 
-#include "common/encoding.h"
 #include "fmt/format.h"
-#include "openssl/sha.h"
 #include "server/redis/arguments.h"
+#include "server/redis/script_digest.h"
 #include "server/redis/scripts/conversion.h"
 #include "server/redis/scripts/libraries.h"
 #include "server/redis/streams/stream_read.h"
@@ -44,6 +43,10 @@ class CountedRecords final : public Records {
   void CheckCaller() override {
     records_.CheckCaller();
     Count(0, 0);
+  }
+  void Publish(std::string_view channel, std::string_view payload) override {
+    records_.Publish(channel, payload);
+    Count(1, payload.size());
   }
   void Watch(std::string_view key) override { records_.Watch(key); }
   bool IsUnchanged(const internal::v1::WatchedKey& watched) const override {
@@ -90,6 +93,8 @@ void SelectInScript(ScriptRun& run, std::string_view text, ReplyWriter& reply) {
   const absl::StatusOr<uint32_t> database = ParseDatabase(text);
   if (!database.ok()) {
     reply.Error(database.status());
+  } else if (*database != 0 && run.environment->slots) {
+    reply.Error("ERR SELECT is not allowed in cluster mode");
   } else {
     run.database = *database;
     reply.Ok();
@@ -99,7 +104,9 @@ void SelectInScript(ScriptRun& run, std::string_view text, ReplyWriter& reply) {
 void RunCounted(ScriptRun& run, const CommandSpec& spec, Arguments arguments, ReplyWriter& reply) {
   Environment environment = *run.environment;
   Records& records = *environment.records;
-  if (spec.access <= environment.access) {
+  if (spec.access <= environment.access ||
+      (spec.Has(CommandSpec::kAlsoWhenFull) &&
+       environment.access == internal::v1::REDIS_ACCESS_WRITE)) {
     run.has_written |= spec.access != internal::v1::REDIS_ACCESS_READ;
   } else if (run.has_written) {
     // Scripts count on not being cut off here: one may have taken a job that it now puts elsewhere.
@@ -249,12 +256,6 @@ int SetReplication(lua_State* lua) {
 int IgnoreDebugging(lua_State*) { return 0; }
 
 }  // namespace
-
-std::string Sha1Hex(std::string_view bytes) {
-  unsigned char sum[SHA_DIGEST_LENGTH];
-  SHA1(reinterpret_cast<const unsigned char*>(bytes.data()), bytes.size(), sum);
-  return ToHex({reinterpret_cast<const char*>(sum), sizeof(sum)});
-}
 
 void PushRedisLibrary(lua_State* lua) {
   lua_newtable(lua);

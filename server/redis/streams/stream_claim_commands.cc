@@ -103,8 +103,8 @@ struct StreamClaimer {
 
   ConsumerGroup& group;
   const StreamClaim& claim;
-  StreamReplyList claimed;
-  StreamReplyList deleted;  // the ids that were pending, but are no longer in the stream
+  ReplyList claimed;
+  ReplyList deleted;  // the ids that were pending, but are no longer in the stream
 };
 
 absl::Status ClaimNamedStreamEntries(const Call& call) {
@@ -121,7 +121,7 @@ absl::Status ClaimNamedStreamEntries(const Call& call) {
     ++options_at;
   }
   RETURN_IF_ERROR(ParseStreamClaimOptions(words, options_at, stream.NowMs(), claim));
-  StreamClaimer claimer{group, claim, StreamReplyList(call), StreamReplyList(call)};
+  StreamClaimer claimer{group, claim, ReplyList(call), ReplyList(call)};
   for (size_t i = kIdsAt; i < options_at && claimer.HasRoom(); ++i) {
     ASSIGN_OR_RETURN(const StreamId id, ParseStreamId(words[i]));
     claimer.Try(id, group.FindPending(id));
@@ -155,7 +155,7 @@ absl::Status ClaimIdleStreamEntries(const Call& call) {
   if (!group.exists()) {
     return NoStreamOrGroupError(words[1], words[2]);
   }
-  StreamClaimer claimer{group, claim, StreamReplyList(call), StreamReplyList(call)};
+  StreamClaimer claimer{group, claim, ReplyList(call), ReplyList(call)};
   StreamId next;
   uint64_t tries = 0;
   group.VisitPending({}, interval, [&](const PendingEntry& entry) {

@@ -6,6 +6,7 @@
 
 #include "common/status_macros.h"
 #include "server/redis/collections/counts.h"
+#include "server/redis/collections/range_removal.h"
 #include "server/redis/handlers.h"
 #include "server/redis/stored_key.h"
 #include "server/redis/streams/stream_read.h"
@@ -78,7 +79,7 @@ absl::Status AddToStream(const Call& call) {
   }
   ASSIGN_OR_RETURN(const StreamId id, NewStreamId(stream, add));
   RETURN_IF_ERROR(stream.Append(id, add.fields));
-  add.trim.Apply(stream);
+  stream.entries().Erase(add.trim.Excess(stream));
   stream.Save();
   call.reply.Bulk(id.Text());
   return absl::OkStatus();
@@ -89,11 +90,14 @@ absl::Status TrimStream(const Call& call) {
   ASSIGN_OR_RETURN(const Arguments rest, trim.Parse(call.arguments.subspan(2)));
   RETURN_IF_ERROR(rest.empty() ? trim.Check(/*is_required=*/true) : SyntaxError());
   ASSIGN_OR_RETURN(Stream stream, Stream::Open(call, 1, Lookup::kPeek));
-  const uint64_t removed = trim.Apply(stream);
-  if (removed > 0) {
+  RangeRemoval removal(call, stream.entries().size());
+  if (const Ranks excess = trim.Excess(stream, removal.removed()); excess.end > 0) {
+    removal.Erase(stream.entries(), excess);
     stream.Save();
   }
-  call.reply.Integer(static_cast<int64_t>(removed));
+  if (removal.Finish()) {
+    call.reply.Integer(removal.removed());
+  }
   return absl::OkStatus();
 }
 
@@ -130,7 +134,7 @@ absl::Status RangeOfStream(const Call& call, bool backward) {
     stream.exists() ? call.reply.NullArray() : call.reply.Array(0);
     return absl::OkStatus();
   }
-  StreamReplyList entries(call, count);
+  ReplyList entries(call, count);
   ListStreamEntries(stream, interval, entries, backward);
   entries.WriteTo(call.reply);
   return absl::OkStatus();
@@ -184,7 +188,12 @@ std::vector<CommandSpec> StreamCommands() {
       {"xdel", -3, Replying<DeleteFromStream>, kWrites, kOneKey},
       {"xlen", 2, Replying<CountElements, kStreamType>, kReads, kOneKey},
       {"xrange", -4, Replying<RangeOfStream, false>, kReads, kOneKey},
-      {"xread", -4, Replying<ReadStreams, false>, kReads, {}, CommandSpec::kNamesStreams},
+      {"xread",
+       -4,
+       Replying<ReadStreams, false>,
+       kReads,
+       {},
+       CommandSpec::kNamesStreams | CommandSpec::kMayBlock},
       {"xrevrange", -4, Replying<RangeOfStream, true>, kReads, kOneKey},
       {"xsetid", -3, Replying<SetStreamId>, kWrites, kOneKey},
       {"xtrim", -4, Replying<TrimStream>, kWrites, kOneKey},

@@ -73,13 +73,13 @@ TEST_F(StreamTest, ReadsAndTrimsAcrossPages) {
   EXPECT_EQ(records_.stored.size(), 1U);
 }
 
-TEST_F(StreamTest, RefusesToWait) {
+TEST_F(StreamTest, WaitsOnlyOutsideMultiAndScripts) {
   Fill(1);
   const std::string read = "xreadgroup group g c block 0 streams s s > >";
   EXPECT_EQ(AskAlone(read), "*1 *2 $1 s *1 " + Entry(1));
   Ask("watch s");
-  EXPECT_THAT(AskAlone(read), HasSubstr("does not support blocking reads"));
-  EXPECT_THAT(AskAlone("xread block 5 streams s $"), HasSubstr("does not support blocking reads"));
+  EXPECT_EQ(AskAlone(read), "");
+  EXPECT_EQ(AskAlone("xread block 5 streams s $"), "");
   EXPECT_EQ(AskAlone("xread streams s $"), "*-1");
   EXPECT_EQ(Exec({read}), "*1 *-1");
   const CommandSpec& spec = *FindCommand("xread");
@@ -144,9 +144,13 @@ TEST_F(StreamTest, AFullKeyspaceLetsGroupsWorkOffTheirEntries) {
   records_.lookups.clear();
   EXPECT_EQ(Ask("xpending s g"), "*4 :1000 $3 0-1 $6 0-1000 *2 *2 $1 c $3 600 *2 $2 cc $3 400");
   EXPECT_LT(records_.lookups.size(), 15U);
+  EXPECT_EQ(Exec({"xack s g 0-1", "xgroup create s h 0"}), "-OOM full");
   Expect({
       {"xadd s * f v", "-OOM full"},
       {"xgroup create s h 0", "-OOM full"},
+      {"xgroup create s g 0", "-BUSYGROUP Consumer Group name already exists"},
+      {"xgroup createconsumer s g new", "-OOM full"},
+      {"xgroup createconsumer s g c", ":0"},
       {"xautoclaim s g d 9 - count 3", "*3 $4 0-31 *0 *0"},
       {"xack s g 0-1 0-1000", ":2"},
       {"xgroup delconsumer s g c", ":599"},

@@ -1,5 +1,6 @@
 // The commands that manage consumer groups, read as one, and acknowledge entries.
 #include <optional>
+#include <string>
 #include <vector>
 
 #include "common/status_macros.h"
@@ -35,6 +36,13 @@ absl::StatusOr<StreamGroupOptions> ParseStreamGroupOptions(Arguments words) {
   return options;
 }
 
+// A mere error would let the rest of a MULTI apply.
+void UndoUnlessMayStore(const Environment& environment) {
+  if (const absl::Status allowed = CheckMayStore(environment); !allowed.ok()) {
+    environment.records->ExceedLimit(std::string(allowed.message()));
+  }
+}
+
 // XGROUP CREATE and SETID.
 absl::Status PlaceStreamGroup(const Call& call, const StreamGroupOptions& options,
                               ConsumerGroup& group) {
@@ -52,6 +60,9 @@ absl::Status PlaceStreamGroup(const Call& call, const StreamGroupOptions& option
   }
   RETURN_IF_ERROR(UserKey(call, 2).CheckFits(0));
   RETURN_IF_ERROR(ConsumerGroup::CheckName(group.name()));
+  if (creates) {
+    UndoUnlessMayStore(call.environment);
+  }
   group.entries_read = options.entries_read;
   group.Store();
   group.stream().Save();
@@ -95,6 +106,9 @@ absl::Status ManageStreamGroup(const Call& call) {
   if (is("createconsumer")) {
     RETURN_IF_ERROR(ConsumerGroup::CheckName(words[4]));
     has_changed = group.TouchConsumer(words[4]);
+    if (has_changed) {
+      UndoUnlessMayStore(call.environment);
+    }
   } else if (is("delconsumer")) {
     pending = group.CountPending(words[4]);
     has_changed = group.RemoveConsumer(words[4]);
@@ -129,8 +143,13 @@ absl::Status AcknowledgeStreamEntries(const Call& call) {
 std::vector<CommandSpec> StreamGroupCommands() {
   return {
       {"xack", -4, Replying<AcknowledgeStreamEntries>, kWrites, kOneKey},
-      {"xgroup", -2, Replying<ManageStreamGroup>, kStores, {2, 2, 1}},
-      {"xreadgroup", -7, Replying<ReadStreams, true>, kWrites, {}, CommandSpec::kNamesStreams},
+      {"xgroup", -2, Replying<ManageStreamGroup>, kStores, {2, 2, 1}, CommandSpec::kAlsoWhenFull},
+      {"xreadgroup",
+       -7,
+       Replying<ReadStreams, true>,
+       kWrites,
+       {},
+       CommandSpec::kNamesStreams | CommandSpec::kMayBlock},
   };
 }
 

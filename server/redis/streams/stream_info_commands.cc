@@ -21,7 +21,7 @@ void WriteStreamFact(ReplyWriter& reply, std::string_view name, std::optional<ui
   number ? reply.Integer(static_cast<int64_t>(*number)) : reply.Null();
 }
 
-void WriteStreamFact(ReplyWriter& reply, std::string_view name, const StreamReplyList& list) {
+void WriteStreamFact(ReplyWriter& reply, std::string_view name, const ReplyList& list) {
   reply.Bulk(name);
   list.WriteTo(reply);
 }
@@ -50,7 +50,7 @@ void WriteStreamGroupProgress(ConsumerGroup& group, ReplyWriter& reply) {
 struct FullStreamInfo {
   // Writes two facts.
   void WritePending(ConsumerGroup& group, ConsumerGroup::Owner owner, ReplyWriter& reply) const {
-    StreamReplyList list(call, count);
+    ReplyList list(call, count);
     group.VisitPending(owner, {}, [&](const PendingEntry& entry) {
       ReplyWriter& item = list.Add();
       item.Array(owner ? 3 : 4);
@@ -70,7 +70,7 @@ struct FullStreamInfo {
     WriteStreamFact(reply, "name", group.name());
     WriteStreamGroupProgress(group, reply);
     WritePending(group, {}, reply);
-    StreamReplyList consumers(call);
+    ReplyList consumers(call);
     group.VisitConsumers([&](std::string_view name, int64_t seen_ms) {
       ReplyWriter& item = consumers.Add();
       item.Map(4);
@@ -82,9 +82,9 @@ struct FullStreamInfo {
     WriteStreamFact(reply, "consumers", consumers);
   }
   void Write(Stream& stream) const {
-    StreamReplyList entries(call, count);
+    ReplyList entries(call, count);
     ListStreamEntries(stream, {}, entries);
-    StreamReplyList groups(call);
+    ReplyList groups(call);
     ConsumerGroup::VisitAll(stream, [&](ConsumerGroup& group) {
       WriteGroup(group, groups.Add());
       return groups.HasRoom();
@@ -126,7 +126,7 @@ void DescribeStreamBriefly(Stream& stream, ReplyWriter& reply) {
 }
 
 void DescribeStreamGroups(const Call& call, Stream& stream) {
-  StreamReplyList groups(call);
+  ReplyList groups(call);
   ConsumerGroup::VisitAll(stream, [&groups](ConsumerGroup& group) {
     ReplyWriter& item = groups.Add();
     item.Map(6);
@@ -144,7 +144,7 @@ absl::Status DescribeStreamConsumers(const Call& call, Stream& stream) {
   if (!group.exists()) {
     return NoConsumerGroupError(call.arguments);
   }
-  StreamReplyList consumers(call);
+  ReplyList consumers(call);
   group.VisitConsumers([&](std::string_view name, int64_t seen_ms) {
     ReplyWriter& item = consumers.Add();
     item.Map(3);
@@ -214,7 +214,7 @@ void ListPendingEntries(const Call& call, const PendingEntryQuery& query, Consum
   if (query.count <= 0) {
     return call.reply.Array(0);
   }
-  StreamReplyList list(call, query.count);
+  ReplyList list(call, query.count);
   group.VisitPending(query.owner, query.interval, [&](const PendingEntry& entry) {
     const int64_t idle_ms = group.stream().MsSince(entry.delivered_ms);
     if (idle_ms >= query.idle_ms_min) {
@@ -242,7 +242,7 @@ void SumUpPendingEntries(const Call& call, ConsumerGroup& group) {
   const StreamInterval interval = group.PendingInterval();
   call.reply.Bulk(interval.first.Text());
   call.reply.Bulk(interval.last.Text());
-  StreamReplyList owners(call);
+  ReplyList owners(call);
   group.VisitConsumers([&](std::string_view name, int64_t) {
     if (const uint64_t count = group.CountPending(name); count > 0) {
       ReplyWriter& item = owners.Add();

@@ -2,9 +2,11 @@
 
 #include <optional>
 #include <string>
+#include <utility>
 
 #include "common/status_macros.h"
 #include "fmt/format.h"
+#include "server/redis/stored_key.h"
 #include "server/redis/streams/consumer_group.h"
 #include "server/redis/streams/stream_replies.h"
 
@@ -13,7 +15,7 @@ namespace {
 
 struct StreamRead {
   bool as_group = false;
-  bool blocks = false;
+  std::optional<uint64_t> timeout_ms{};  // unset: it does not block
   bool leaves_pending = true;
   uint64_t count = UINT64_MAX;  // for each stream
   std::string_view group{};
@@ -23,12 +25,15 @@ struct StreamRead {
   size_t ids_at = 0;
 };
 
-absl::Status CheckStreamTimeout(std::string_view text) {
+absl::StatusOr<uint64_t> ParseStreamTimeout(std::string_view text) {
   const absl::StatusOr<int64_t> timeout_ms = ParseInteger(text);
   if (!timeout_ms.ok()) {
     return CommandError("ERR timeout is not an integer or out of range");
   }
-  return *timeout_ms < 0 ? CommandError("ERR timeout is negative") : absl::OkStatus();
+  if (*timeout_ms < 0) {
+    return CommandError("ERR timeout is negative");
+  }
+  return static_cast<uint64_t>(*timeout_ms);
 }
 
 absl::StatusOr<StreamRead> ParseStreamRead(Arguments words, bool as_group, bool in_script = false) {
@@ -41,8 +46,7 @@ absl::StatusOr<StreamRead> ParseStreamRead(Arguments words, bool as_group, bool 
         return CommandError(
             fmt::format("ERR {} command is not allowed with BLOCK option from scripts", words[0]));
       }
-      RETURN_IF_ERROR(CheckStreamTimeout(words[++i]));
-      read.blocks = true;
+      ASSIGN_OR_RETURN(read.timeout_ms, ParseStreamTimeout(words[++i]));
     } else if (IsKeyword(words[i], "count") && more > 0) {
       ASSIGN_OR_RETURN(const int64_t count, ParseInteger(words[++i]));
       read.count = count > 0 ? count : UINT64_MAX;
@@ -96,20 +100,43 @@ absl::StatusOr<StreamId> StreamReadStart(const Call& call, const StreamRead& rea
   return text == "$" ? stream.last_id : text == ">" ? kStreamIdMax : ParseStreamId(text);
 }
 
+// After a wait, the cursor has the id that each stream had as its start, so "$" stays what it was.
+bool HasWaitedForStreams(const Call& call) {
+  return call.cursor != nullptr && !call.cursor->empty();
+}
+
+void BlockOnStreams(const Call& call, const StreamRead& read, uint64_t timeout_ms) {
+  Awaited awaited{.type = kStreamType, .timeout_ms = timeout_ms};
+  for (size_t i = read.keys_at; i < read.ids_at; ++i) {
+    awaited.keys.push_back(UserKey(call, i).stored());
+  }
+  if (read.as_group) {
+    awaited.group = read.group;
+  }
+  call.environment.records->Block(awaited);
+}
+
 // An error about a later stream must not follow a delivery from an earlier one.
 absl::Status CheckStreamsOfGroup(const Call& call, const StreamRead& read) {
   for (size_t i = read.keys_at; i < read.ids_at; ++i) {
+    const bool has_waited = HasWaitedForStreams(call);
+    if (has_waited && TypeNameOf(UserKey(call, i).Find(Lookup::kPeek)) != "stream") {
+      return CommandError("UNBLOCKED the stream key no longer exists");
+    }
     ASSIGN_OR_RETURN(Stream stream, Stream::Open(call, i, Lookup::kPeek));
     if (!ConsumerGroup(&stream, read.group).exists()) {
-      return NoStreamOrGroupError(call.arguments[i], read.group,
-                                  " in XREADGROUP with GROUP option");
+      return has_waited
+                 ? CommandError(
+                       "NOGROUP the consumer group this client was blocked on no longer exists")
+                 : NoStreamOrGroupError(call.arguments[i], read.group,
+                                        " in XREADGROUP with GROUP option");
     }
     RETURN_IF_ERROR(StreamReadStart(call, read, i, stream).status());
   }
   return absl::OkStatus();
 }
 
-void DeliverNewStreamEntries(ConsumerGroup& group, const StreamRead& read, StreamReplyList& list) {
+void DeliverNewStreamEntries(ConsumerGroup& group, const StreamRead& read, ReplyList& list) {
   Stream& stream = group.stream();
   uint64_t rank = stream.entries().RankOf(group.last_id.Packed() + '\0');
   while (const auto entry = list.HasRoom() ? stream.entries().At(rank++) : std::nullopt) {
@@ -123,7 +150,7 @@ void DeliverNewStreamEntries(ConsumerGroup& group, const StreamRead& read, Strea
 }
 
 // Returns whether the stream belongs in the reply.
-bool ReadOneStream(Stream& stream, const StreamRead& read, StreamId after, StreamReplyList& list) {
+bool ReadOneStream(Stream& stream, const StreamRead& read, StreamId after, ReplyList& list) {
   if (!read.as_group) {
     ListStreamEntries(stream, StreamInterval::After(after), list);
     return list.size() > 0;
@@ -159,12 +186,23 @@ absl::Status ReadStreams(const Call& call, bool as_group) {
   if (as_group) {
     RETURN_IF_ERROR(CheckStreamsOfGroup(call, read));
   }
-  StreamReplyList streams(call);
+  const bool has_waited = HasWaitedForStreams(call);
+  std::string starts = has_waited ? *call.cursor : "";
+  const size_t id_bytes = kStreamIdMax.Packed().size();
+  ReplyList streams(call);
   for (size_t i = read.keys_at; i < read.ids_at && streams.HasRoom(); ++i) {
-    ASSIGN_OR_RETURN(Stream stream,
-                     Stream::Open(call, i, as_group ? Lookup::kPeek : Lookup::kRead));
-    ASSIGN_OR_RETURN(const StreamId after, StreamReadStart(call, read, i, stream));
-    if (StreamReplyList entries(call, read.count); ReadOneStream(stream, read, after, entries)) {
+    auto opened = Stream::Open(call, i, as_group || has_waited ? Lookup::kPeek : Lookup::kRead);
+    if (has_waited && !opened.ok()) {
+      continue;  // the key has another type now
+    }
+    ASSIGN_OR_RETURN(Stream stream, std::move(opened));
+    const size_t offset = (i - read.keys_at) * id_bytes;
+    if (starts.size() <= offset) {
+      ASSIGN_OR_RETURN(const StreamId start, StreamReadStart(call, read, i, stream));
+      starts += start.Packed();
+    }
+    const StreamId after = StreamId::OfKey(std::string_view(starts).substr(offset, id_bytes));
+    if (ReplyList entries(call, read.count); ReadOneStream(stream, read, after, entries)) {
       ReplyWriter& item = streams.Add();
       if (!item.resp3()) {
         item.Array(2);
@@ -175,10 +213,9 @@ absl::Status ReadStreams(const Call& call, bool as_group) {
   }
   if (streams.size() > 0) {
     streams.WriteTo(call.reply, /*as_map=*/call.reply.resp3());
-  } else if (read.blocks && call.cursor != nullptr) {
-    return CommandError(
-        "ERR there is nothing to read, and Quorate does not support blocking reads; poll without "
-        "BLOCK");
+  } else if (read.timeout_ms && call.cursor != nullptr) {
+    *call.cursor = std::move(starts);
+    BlockOnStreams(call, read, *read.timeout_ms);
   } else {
     call.reply.NullArray();
   }

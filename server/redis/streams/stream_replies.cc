@@ -5,13 +5,6 @@
 
 namespace quorate::redis {
 
-void StreamReplyList::WriteTo(ReplyWriter& reply, bool as_map) const {
-  if (CheckReplyBytes(environment_, encoded_.size())) {
-    as_map ? reply.Map(size_) : reply.Array(size_);
-    reply.Raw(encoded_);
-  }
-}
-
 void WriteStreamEntry(StreamId id, std::string_view fields, ReplyWriter& reply) {
   reply.Array(2);
   reply.Bulk(id.Text());
@@ -23,8 +16,7 @@ void WriteStreamEntry(StreamId id, std::string_view fields, ReplyWriter& reply) 
   }
 }
 
-void ListStreamEntries(Stream& stream, StreamInterval interval, StreamReplyList& list,
-                       bool backward) {
+void ListStreamEntries(Stream& stream, StreamInterval interval, ReplyList& list, bool backward) {
   const auto add = [&list](std::string_view key, std::string_view fields) {
     WriteStreamEntry(StreamId::OfKey(key), fields, list.Add());
     return list.HasRoom();

@@ -51,20 +51,19 @@ absl::Status StreamTrim::Check(bool is_required) const {
   return absl::OkStatus();
 }
 
-uint64_t StreamTrim::Apply(Stream& stream) const {
+Ranks StreamTrim::Excess(Stream& stream, uint64_t removed) const {
   constexpr uint64_t kUsualLimit = 100 * Stream::kNodeEntries;
   const uint64_t length = stream.entries().size();
   uint64_t count = id_min_ ? stream.entries().RankOf(id_min_->Packed())
                            : length - std::min(length, length_max_.value_or(length));
   if (is_approximate_ && limit_ != 0U) {
-    count = std::min(count, limit_.value_or(kUsualLimit));
+    count = std::min(count, limit_.value_or(kUsualLimit) - removed);
   }
   if (is_approximate_ && count < length) {
     // Nodes are counted from the first entry that was ever added.
     count -= std::min(count, (stream.added - length + count) % Stream::kNodeEntries);
   }
-  stream.entries().Erase({0, count});
-  return count;
+  return {0, count};
 }
 
 }  // namespace quorate::redis

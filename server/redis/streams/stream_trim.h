@@ -17,8 +17,8 @@ class StreamTrim {
   absl::StatusOr<Arguments> Parse(Arguments words);
   // Checks that the options go together.
   absl::Status Check(bool is_required) const;
-  // Returns the number of entries that it has removed.
-  uint64_t Apply(Stream& stream) const;
+  // Returns the entries to remove, if earlier runs of the command have removed so many.
+  [[nodiscard]] Ranks Excess(Stream& stream, uint64_t removed = 0) const;
 
  private:
   [[nodiscard]] bool HasThreshold() const { return length_max_ || id_min_; }

@@ -54,16 +54,6 @@ void SetPosition(const ReplicaState& replica, const WriteRequest& write,
   answer->time_zero = write.counted_until - std::chrono::microseconds(replica.meta().age_us());
 }
 
-FeedHead FeedHeadOf(const ReplicaState& replica) {
-  const internal::v1::ReplicaMeta& meta = replica.meta();
-  return {.replica = replica.replica(),
-          .era = meta.era(),
-          .stamp = meta.last_stamp(),
-          .history_after =
-              meta.has_history() ? std::optional(meta.history().after_stamp()) : std::nullopt,
-          .fenced = replica.IsFenced()};
-}
-
 // Watches go on reading a fenced replica. A get without a key only proves how far it has applied.
 bool IsClosedTo(const ReplicaState& replica, const ReadRequest& read) {
   const bool watches = read.page() != nullptr ? read.page()->query.for_watch
@@ -166,11 +156,10 @@ void Applier::Turn(std::vector<ApplyWork> work, raft::LogIndex prefetched) {
     if (share.snapshot != nullptr) {
       InstallSnapshot(share);
     }
-    ChangeFeed::Update* const update = BeginFeedUpdate(*share.replica);
-    ApplyEntries(share, prefetched, update);
-    if (update != nullptr) {
-      update->head = FeedHeadOf(*share.replica);
-    }
+    FeedCollector feed(context_->changes, share.replica.get(),
+                       context_->directory.FindOrMake(share.replica->group())->changes_ms);
+    ApplyEntries(share, prefetched, &feed);
+    feed.Finish(&updates_);
     // Only a command's last chunk advances the group time.
     if (share.time_runs_from && !share.replica->IndexBeforeChunks()) {
       context_->directory.FindOrMake(share.replica->group())
@@ -301,30 +290,13 @@ void Applier::PoisonStore(const absl::Status& status) {
   context_->Poison(status);
 }
 
-ChangeFeed::Update* Applier::BeginFeedUpdate(ReplicaState& replica) {
-  const bool watched = context_->changes != nullptr && context_->changes->IsWanted(replica.group());
-  replica.GatherChanges(watched, context_->directory.FindOrMake(replica.group())->changes_ms);
-  if (!watched) {
-    return nullptr;
-  }
-  return &updates_.emplace_back(
-      ChangeFeed::Update{.group = replica.group(), .after_stamp = replica.meta().last_stamp()});
-}
-
-void Applier::CountOutcome(ReplicaState::Outcome& outcome, const ReplicaState& replica,
-                           ChangeFeed::Update* update) {
+void Applier::CountOutcome(const ReplicaState::Outcome& outcome, const ReplicaState& replica) {
   if (outcome.expired != 0) {
     context_->metrics.expired.Add(outcome.expired);
   }
-  if (outcome.changes == nullptr) {
-    return;
-  }
-  if (replica.meta().has_history()) {
+  if (outcome.changes != nullptr && replica.meta().has_history()) {
     context_->metrics.changes_stored_bytes.Add(
         static_cast<uint64_t>(outcome.changes->GetCachedSize()));
-  }
-  if (update != nullptr) {
-    update->rows.push_back(std::move(outcome.changes));
   }
 }
 
@@ -357,7 +329,7 @@ std::optional<ReplicaState::Outcome> Applier::ApplyEntry(ReplicaState& replica,
   return std::nullopt;
 }
 
-void Applier::ApplyEntries(ApplyWork& work, raft::LogIndex prefetched, ChangeFeed::Update* update) {
+void Applier::ApplyEntries(ApplyWork& work, raft::LogIndex prefetched, FeedCollector* feed) {
   ReplicaState& replica = *work.replica;
   auto write = work.writes.begin();
   for (const raft::Entry& entry : work.entries) {
@@ -390,7 +362,8 @@ void Applier::ApplyEntries(ApplyWork& work, raft::LogIndex prefetched, ChangeFee
     if (!outcome) {
       break;
     }
-    CountOutcome(*outcome, replica, update);
+    CountOutcome(*outcome, replica);
+    feed->Add(*outcome);
     if (in_batch_.empty() || in_batch_.back().first != &replica) {
       // Listing a replica twice does no harm.
       in_batch_.emplace_back(&replica, context_->directory.FindOrMake(replica.group()));

@@ -13,6 +13,7 @@
 #include "server/replication/applying/apply_work.h"
 #include "server/replication/applying/command_chunks.h"
 #include "server/replication/applying/data_checks.h"
+#include "server/replication/applying/feed_collector.h"
 #include "server/replication/applying/key_reads.h"
 #include "server/replication/applying/page_reader.h"
 #include "server/replication/applying/replica_state.h"
@@ -87,11 +88,8 @@ class Applier : public std::enable_shared_from_this<Applier> {
   void PoisonStore(const absl::Status& status);
   // Applies one replica's entries, committing whenever the batch is full. If the replica is
   // watched, its changes are added to `update`.
-  void ApplyEntries(ApplyWork& work, raft::LogIndex prefetched, ChangeFeed::Update* update);
-  // Starts collecting the replica's changes for the feed. Returns null if it is not watched.
-  ChangeFeed::Update* BeginFeedUpdate(ReplicaState& replica);
-  void CountOutcome(ReplicaState::Outcome& outcome, const ReplicaState& replica,
-                    ChangeFeed::Update* update);
+  void ApplyEntries(ApplyWork& work, raft::LogIndex prefetched, FeedCollector* feed);
+  void CountOutcome(const ReplicaState::Outcome& outcome, const ReplicaState& replica);
   // Queues the answers to the writes of one entry, or hands them back if it met a lock.
   void TakeOutcome(std::span<const std::shared_ptr<WriteRequest>> writes,
                    ReplicaState::Outcome& outcome, ApplyWork& work);

@@ -13,8 +13,9 @@ namespace quorate {
 
 // Returns how long after their due time an ExpireCommand removes records. In a Redis keyspace it
 // waits, or it would overtake the entry of each slow script. Commands see exact due times anyway.
+// It must still come before other entries hide those records, since hidden ones prevent a fence.
 [[nodiscard]] inline uint64_t ExpiryLagUsOf(const internal::v1::ReplicaMeta& meta) {
-  return meta.last_effects() == 0 ? 0 : ExpiryIndex::kOverdueMaxUs;
+  return meta.last_effects() == 0 ? 0 : ExpiryIndex::kOverdueMaxUs / 5 * 4;
 }
 
 // Returns the result of an EffectsCommand. It has `not_applied` unless the replica is in the state

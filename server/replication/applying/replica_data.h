@@ -50,7 +50,7 @@ struct ReplicaData {
   }
   // Fills in `value.key_hash` itself.
   void Put(std::string_view key, NewValue value) const {
-    value.key_hash = RoutingHash(RoutingKey(key, routing));
+    value.key_hash = HashOfKey(key, routing);
     if (cache != nullptr) {
       cache->Count(key, &value);
     }

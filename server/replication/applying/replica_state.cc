@@ -87,6 +87,17 @@ internal::v1::RequestRow RowOf(const Command& command, const AppliedResult& resu
   return row;
 }
 
+std::shared_ptr<const internal::v1::ChangeRow> MessagesOf(
+    const internal::v1::EffectsCommand& effects, uint64_t stamp) {
+  if (effects.messages().empty()) {
+    return nullptr;
+  }
+  auto row = std::make_shared<internal::v1::ChangeRow>();
+  row->set_stamp(stamp);
+  *row->mutable_messages() = effects.messages();
+  return row;
+}
+
 // Returns the answer to a retry or to a possibly evicted id, or nullopt if the command is new.
 std::optional<absl::StatusOr<WriteAnswer>> DeduplicatedAnswer(
     const DeduplicationTable& deduplication, const Command& command) {
@@ -427,7 +438,7 @@ ReplicaState::Outcome ReplicaState::ApplyEffects(const Command& command, uint64_
     row.mutable_result()->set_response(request.response());
     Remember(std::move(row), index, data.batch);
   }
-  return Outcome{std::move(answer)};
+  return Outcome{.answer = std::move(answer), .messages = MessagesOf(effects, stamp)};
 }
 
 AppliedResult ReplicaState::PositionAfter(uint64_t index, uint64_t stamp) const {

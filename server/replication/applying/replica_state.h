@@ -46,6 +46,8 @@ class ReplicaState {
     uint64_t expired = 0;  // the number of records that expired
     // The changed keys. Null if there are none, or GatherChanges has not asked for them.
     std::shared_ptr<const internal::v1::ChangeRow> changes{};
+    // What Redis clients have published, or null. It is never stored.
+    std::shared_ptr<const internal::v1::ChangeRow> messages{};
     // If set, the entry changed nothing, and its command must be proposed again after this lock.
     std::optional<KeyLock> blocked_by{};
   };

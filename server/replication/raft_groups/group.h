@@ -123,7 +123,8 @@ class Group : public std::enable_shared_from_this<Group> {
   [[nodiscard]] bool IsExhausted(NodeId node) const;
   [[nodiscard]] bool TakeSpace(const raft::Message& message) const;
   [[nodiscard]] std::optional<Refusal> TakeSpace(const WriteRequest& write) const;
-  [[nodiscard]] std::optional<Refusal> WhyNoMajorityFor(const DiskNeed& need) const;
+  [[nodiscard]] std::optional<Refusal> WhyNoMajorityFor(const DiskNeed& need,
+                                                        bool expects_space = false) const;
   void SetFault(std::string fault, bool damaged, MonotonicTime now);
   void OnRoleChanged();
 
@@ -182,6 +183,7 @@ class Group : public std::enable_shared_from_this<Group> {
   int ticks_ = 0;
   MonotonicTime leader_heard_;
   int cleanup_entries_ = 0;  // entries of AgeChangesIfSpaceIsShort since changes were kept
+  mutable MonotonicTime frees_space_until_{};  // the space of recent Redis pops is back by then
 
   CommandTimes times_;
   ExpiryPace expiry_;

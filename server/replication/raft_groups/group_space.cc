@@ -28,12 +28,40 @@ constexpr uint64_t kLaggingLogFactor = 4;
 // A larger conditional touch counts as a put, because a few of them would use up a small reserve.
 constexpr size_t kRenewedBytesMax = size_t{64} << 10;
 
+// Pops need room before they free any. For this long after the last, the next may wait for it.
+constexpr Duration kPoppedSpaceReturnsWithin = std::chrono::seconds(15);
+
+// Pops may go this much faster than large touches, since their space soon comes back.
+constexpr uint64_t kPopRateFactor = 3;
+
 size_t ValueBytesOf(const internal::v1::EffectsCommand& effects) {
   size_t bytes = 0;
   for (const internal::v1::EffectsCommand::Record& record : effects.records()) {
     bytes += record.value().size();
   }
+  // The reply to a pop holds its elements.
+  for (const internal::v1::EffectsCommand::Request& request : effects.requests()) {
+    bytes += request.response().size() > kSmallRewriteBytes ? request.response().size() : 0;
+  }
   return bytes;
+}
+
+// A short message does not hold up the pop or delete that it announces.
+bool MainlyPublishes(const internal::v1::EffectsCommand& effects) {
+  size_t bytes = 0;
+  for (const internal::v1::PublishedMessage& message : effects.messages()) {
+    bytes += message.ByteSizeLong();
+  }
+  return effects.adds_no_data() && bytes > (effects.records().empty() ? 0 : kSmallRewriteBytes);
+}
+
+// Messages free nothing, so they leave three more units of the disk than pops do.
+std::shared_ptr<void> ReserveRoomForPops(DiskSpace& space, const internal::v1::Command& command) {
+  if (space.state().level == DiskLevel::kHasRoom || !MainlyPublishes(command.effects())) {
+    return nullptr;
+  }
+  // The logs keep one unit now, and a value counts four times.
+  return space.Reserve(Use::kValue, space.KeptLogBytesMax() * 3 / 4);
 }
 
 // Rewrites must leave room for deletes, and most of them also for the renewal of small locks.
@@ -46,6 +74,10 @@ std::pair<Use, DiskNeed> ClassifyWrite(const WriteRequest& write, const ReplicaS
       command.has_touch() || renews ||
       std::ranges::any_of(command.batch().steps(), &internal::v1::BatchStep::has_touch);
   DiskNeed need{.bytes = write.bytes() + rewritten};
+  if (MainlyPublishes(command.effects())) {
+    need.touches = TouchRoom::kAny;
+    return {Use::kValue, need};
+  }
   if (!stores && !touches && rewritten == 0) {
     return {Use::kDeletion, need};
   }
@@ -79,6 +111,22 @@ uint64_t LargeTouchRate(const ImpairedNodes& nodes, const ReplicaSpec& spec, con
   return bytes / 4;
 }
 
+// It takes a second to truncate a log, or to hear that a follower lacks room. Faster pops would
+// leave that follower in need of a snapshot, which does not fit its disk.
+bool ThrottlePop(DiskSpace& space, const ImpairedNodes& nodes, const ReplicaSpec& spec,
+                 const DiskNeed& need) {
+  return spec.members.size() > 1 && space.NeedsSpace() &&
+         space.Throttle(need.bytes, kPopRateFactor * LargeTouchRate(nodes, spec, need));
+}
+
+// Removes the followers that would hold too much of the log. They get a snapshot instead.
+void DropFarBehind(const GroupLog& log, uint64_t all_bytes_max, raft::RaftStatus* status) {
+  std::erase_if(status->followers, [&](const raft::FollowerProgress& each) {
+    const uint64_t held = each.awaits_snapshot ? log.ByteSize() : log.BytesAfter(each.match);
+    return held / kLaggingLogFactor > all_bytes_max;
+  });
+}
+
 // The first chunk needs room for the whole command. The others reach only the log, until the last
 // brings the command to the data store.
 // One command's end and the next one's start are not added up, since they always travel together.
@@ -103,6 +151,29 @@ Refusal NoSpaceOn(NodeId node, bool is_lasting, bool takes_deletes = true) {
           .message = std::string(error.message()),
           .retry_delay_ms = DetailOf(error).value_or(kv::v1::ErrorDetail()).retry_delay_ms(),
           .field = kDiskQuota};
+}
+
+Refusal NoSpaceHere(NodeId self, DiskState own, DiskSpace::Fit fit, bool may_pass) {
+  const bool is_lasting =
+      fit == DiskSpace::Fit::kNo && !may_pass && (own.lasting || own.level == DiskLevel::kHasRoom);
+  Refusal refusal =
+      NoSpaceOn(self, is_lasting, /*takes_deletes=*/own.level != DiskLevel::kExhausted);
+  refusal.retry_delay_ms =
+      fit == DiskSpace::Fit::kLater ? kWritesUnderWayDelayMs : refusal.retry_delay_ms;
+  return refusal;
+}
+
+Refusal SlowedForFullDisks(std::string_view what) {
+  return {.reason = kv::v1::REASON_QUEUE_FULL,
+          .message = fmt::format("{} are slowed down, because disks are full", what),
+          .retry_delay_ms = kFreeingSpaceDelayMs,
+          .field = kDiskQuota};
+}
+
+Refusal LeaderStillApplies() {
+  return {.reason = kv::v1::REASON_NO_LEADER,
+          .message = "the new leader is still applying earlier writes",
+          .retry_delay_ms = kWritesUnderWayDelayMs};
 }
 
 }  // namespace
@@ -181,7 +252,7 @@ bool Group::TakeSpace(const raft::Message& message) const {
          (!awaits_space_ && context_->space->Take(Use::kFollower, bytes) == DiskSpace::Fit::kYes);
 }
 
-std::optional<Refusal> Group::WhyNoMajorityFor(const DiskNeed& need) const {
+std::optional<Refusal> Group::WhyNoMajorityFor(const DiskNeed& need, bool expects_space) const {
   const std::vector<ReplicaId>& voters = node_.configuration().voters;
   size_t with_room = 0;
   size_t freeing = 0;
@@ -198,7 +269,7 @@ std::optional<Refusal> Group::WhyNoMajorityFor(const DiskNeed& need) const {
   if (without_room.IsZero() || with_room >= needed) {
     return std::nullopt;
   }
-  return NoSpaceOn(without_room, /*is_lasting=*/freeing == 0,
+  return NoSpaceOn(without_room, /*is_lasting=*/freeing == 0 && !expects_space,
                    /*takes_deletes=*/!IsExhausted(without_room));
 }
 
@@ -210,7 +281,9 @@ std::optional<Refusal> Group::TakeSpace(const WriteRequest& write) const {
     return std::nullopt;
   }
   const auto [use, need] = ClassifyWrite(write, spec_);
-  if (auto refusal = impaired_->empty() ? std::nullopt : WhyNoMajorityFor(need)) {
+  const bool pops = command.has_effects() && need.touches == TouchRoom::kAny;  // or publishes
+  const bool expects_space = pops && context_->Now() < frees_space_until_;
+  if (auto refusal = impaired_->empty() ? std::nullopt : WhyNoMajorityFor(need, expects_space)) {
     return refusal;
   }
   // Either the others are full too and will soon report it, or one of them is about to take over.
@@ -219,31 +292,26 @@ std::optional<Refusal> Group::TakeSpace(const WriteRequest& write) const {
     return NoSpaceOn(self_node_, /*is_lasting=*/false);
   }
   if (!spec_.owner && !recent_values_.IsComplete() && !KeysRewrittenBy(command).empty()) {
-    return Refusal{.reason = kv::v1::REASON_NO_LEADER,
-                   .message = "the new leader is still applying earlier writes",
-                   .retry_delay_ms = kWritesUnderWayDelayMs};
+    return LeaderStillApplies();
   }
-  if (need.touches == TouchRoom::kAny && write.rewritten_bytes > kSmallRewriteBytes &&
+  if (need.touches == TouchRoom::kAny &&
+      (pops ? own.level == DiskLevel::kHasRoom : write.rewritten_bytes > kSmallRewriteBytes) &&
       WhyNoMajorityFor({.stops_at = DiskLevel::kFull}) &&
       context_->space->Throttle(need.bytes, LargeTouchRate(*impaired_, spec_, need))) {
-    return Refusal{.reason = kv::v1::REASON_QUEUE_FULL,
-                   .message = "touches of large values are slowed down, because disks are full",
-                   .retry_delay_ms = kFreeingSpaceDelayMs,
-                   .field = kDiskQuota};
+    return SlowedForFullDisks(pops ? "writes" : "touches of large values");
   }
+  if (pops && ThrottlePop(*context_->space, *impaired_, spec_, need)) {
+    return SlowedForFullDisks("writes");
+  }
+  const std::shared_ptr<void> reserved = ReserveRoomForPops(*context_->space, command);
   const DiskSpace::Fit fit = context_->space->Take(use, need.bytes);
   if (fit == DiskSpace::Fit::kYes) {
+    frees_space_until_ = pops ? context_->Now() + kPoppedSpaceReturnsWithin : frees_space_until_;
     return std::nullopt;
   }
   // A recent value may never be stored.
-  const bool is_lasting = fit == DiskSpace::Fit::kNo &&
-                          (own.lasting || own.level == DiskLevel::kHasRoom) &&
-                          recent_values_.RewrittenBy(command) == 0;
-  Refusal refusal = NoSpaceOn(self_node_, is_lasting,
-                              /*takes_deletes=*/own.level != DiskLevel::kExhausted);
-  refusal.retry_delay_ms =
-      fit == DiskSpace::Fit::kLater ? kWritesUnderWayDelayMs : refusal.retry_delay_ms;
-  return refusal;
+  return NoSpaceHere(self_node_, own, fit,
+                     /*may_pass=*/expects_space || recent_values_.RewrittenBy(command) != 0);
 }
 
 void Group::TruncateLog(raft::RaftStatus status, MonotonicTime now) {
@@ -257,9 +325,7 @@ void Group::TruncateLog(raft::RaftStatus status, MonotonicTime now) {
       std::min(context_->options.log_keep_bytes,
                std::max(all_bytes_max / context_->replicas, kKeptLogBytesMin));
   log_compaction_.Keep(keep_bytes);
-  if (log_->ByteSize() / kLaggingLogFactor > all_bytes_max) {
-    status.followers.clear();  // they get a snapshot instead
-  }
+  DropFarBehind(*log_, all_bytes_max, &status);
   // No flush gets past chunks whose command is incomplete, so none is asked for.
   const raft::LogIndex storable = before_chunks_.value_or(status.last_index);
   status.applied = std::min(status.applied, storable);

@@ -7,6 +7,7 @@
 #include "common/step_pump.h"
 #include "server/entry/admission.h"
 #include "server/service/batch_plan.h"
+#include "server/service/redis_routing.h"
 
 namespace quorate {
 namespace {
@@ -48,7 +49,7 @@ std::optional<Destination> DestinationOf(const ForwardingContext& context,
     case ForwardedRequest::kTransact:
       return PrimaryOf(context, request.transact());
     case ForwardedRequest::kExecute:
-      return context.Find(request.execute().header().keyspace(), "");
+      return context.Find(request.execute().header().keyspace(), KeyToRoute(request.execute()));
     case ForwardedRequest::kStep:
       return context.Find(GroupId(request.step().group_id()));
     case ForwardedRequest::kStuck:

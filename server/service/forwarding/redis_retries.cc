@@ -10,6 +10,7 @@
 #include "proto/error_detail.h"
 #include "server/service/forwarding/forwarded_call.h"
 #include "server/service/forwarding/leader_search.h"
+#include "server/service/redis_routing.h"
 
 namespace quorate {
 namespace {
@@ -22,7 +23,7 @@ constexpr Backoff kRedisRetryPause{.first = std::chrono::microseconds(500),
 // An older time may have left the deduplication table, and a retry with it would be unknown. So the
 // request then has the time 0, which only asks for the leader's.
 constexpr Duration kLeaderTimeAgeMax = std::chrono::milliseconds(500);
-constexpr size_t kKeyspaceTimesMax = 4096;
+constexpr size_t kLeaderTimesMax = 16384;
 
 }  // namespace
 
@@ -34,7 +35,7 @@ class RedisRetries::Call : public std::enable_shared_from_this<Call> {
       : owner_(owner), call_(std::move(call)), reply_(std::move(reply)) {
     if (request.access() != internal::v1::REDIS_ACCESS_READ) {
       own_request_ = request;
-      owner->AssignId(own_request_.mutable_header());
+      owner->AssignId(FindGroup(), own_request_.mutable_header());
     } else if (call_.hold_request) {
       held_request_ = std::shared_ptr<const ExecuteRequest>(call_.hold_request(), &request);
     } else {
@@ -53,6 +54,11 @@ class RedisRetries::Call : public std::enable_shared_from_this<Call> {
  private:
   [[nodiscard]] const ExecuteRequest& request() const {
     return held_request_ != nullptr ? *held_request_ : own_request_;
+  }
+
+  [[nodiscard]] GroupId FindGroup() const {
+    const auto found = owner_->context_->Find(request().header().keyspace(), KeyToRoute(request()));
+    return found ? found->group() : GroupId();
   }
 
   void Forward(absl::Status refusal) {
@@ -76,13 +82,13 @@ class RedisRetries::Call : public std::enable_shared_from_this<Call> {
       return;
     }
     if (answer->cluster_time_us() != 0) {
-      owner_->NoteTime(request().header().keyspace(), answer->cluster_time_us());
+      owner_->NoteTime(FindGroup(), answer->cluster_time_us());
     }
     if (answer->answered() > 0 || !answer->cursor().empty()) {
       reply_(std::move(answer));
       return;
     }
-    owner_->AssignId(own_request_.mutable_header());
+    owner_->AssignId(FindGroup(), own_request_.mutable_header());
     if (retries_++ == 0) {
       Attempt();
       return;
@@ -143,23 +149,23 @@ void RedisRetries::Execute(const CallContext& call, const ExecuteRequest& reques
   std::make_shared<Call>(this, call, request, std::move(reply))->Attempt();
 }
 
-void RedisRetries::AssignId(kv::v1::RequestHeader* header) {
+void RedisRetries::AssignId(GroupId group, kv::v1::RequestHeader* header) {
   kv::v1::RequestId* const id = header->mutable_request_id();
   id->set_client_id(client_id_);
   const MutexLock lock(&mutex_);
   id->set_sequence(++sequence_);
-  const auto time = times_.find(header->keyspace());
+  const auto time = times_.find(group);
   const bool is_recent = time != times_.end() &&
                          context_->parts().clock->Now() - time->second.heard < kLeaderTimeAgeMax;
   id->set_cluster_time_us(is_recent ? time->second.time_us : 0);
 }
 
-void RedisRetries::NoteTime(const std::string& keyspace, uint64_t time_us) {
+void RedisRetries::NoteTime(GroupId group, uint64_t time_us) {
   const MutexLock lock(&mutex_);
-  if (times_.size() >= kKeyspaceTimesMax) {
+  if (times_.size() >= kLeaderTimesMax) {
     times_.clear();
   }
-  times_[keyspace] = {.time_us = time_us, .heard = context_->parts().clock->Now()};
+  times_[group] = {.time_us = time_us, .heard = context_->parts().clock->Now()};
 }
 
 }  // namespace quorate

@@ -30,8 +30,8 @@ class RedisRetries {
     MonotonicTime heard{};
   };
 
-  void AssignId(kv::v1::RequestHeader* header);
-  void NoteTime(const std::string& keyspace, uint64_t time_us);
+  void AssignId(GroupId group, kv::v1::RequestHeader* header);
+  void NoteTime(GroupId group, uint64_t time_us);
 
   KeyValueService* const here_;
   ForwardingContext* const context_;
@@ -39,8 +39,8 @@ class RedisRetries {
 
   Mutex mutex_;
   uint64_t sequence_ ABSL_GUARDED_BY(mutex_);
-  // The time for request ids, by keyspace. It comes from the leader, as this node's may be wrong.
-  std::map<std::string, LeaderTime> times_ ABSL_GUARDED_BY(mutex_);
+  // The time for request ids, by partition. It comes from the leader, as this node's may be wrong.
+  std::map<GroupId, LeaderTime> times_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace quorate

@@ -34,11 +34,13 @@ class RedisRetriesTest : public ::testing::Test, public KeyValueService {
   }
 
   // Sends a write whose attempts end with these errors, and then succeed.
-  absl::Status Write(std::vector<absl::Status> errors) {
+  absl::Status Write(std::vector<absl::Status> errors, uint32_t slot = 0) {
     errors_ = std::move(errors);
     attempts_.clear();
     internal::v1::ExecuteRequest request;
     request.set_access(internal::v1::REDIS_ACCESS_STORE);
+    request.mutable_header()->set_keyspace("redis");
+    request.add_commands()->set_slot(slot);
     CallContext call;
     call.deadline = clock_.Now() + kTimeoutDefault;
     std::vector<absl::Status> results;
@@ -88,6 +90,23 @@ TEST_F(RedisRetriesTest, IdleNodeFirstAsksForTheLeadersTime) {
   EXPECT_TRUE(Write({lost_}).ok());
   ASSERT_EQ(attempts_.size(), 3u);
   EXPECT_FALSE(attempts_[2].retry());
+}
+
+TEST_F(RedisRetriesTest, EachPartitionHasItsOwnTime) {
+  internal::v1::ClusterState state;
+  state.add_nodes()->mutable_node()->set_feature_level(23);
+  kv::v1::Keyspace& keyspace = *state.add_keyspaces();
+  keyspace.set_name("redis");
+  keyspace.mutable_policy()->set_routing(kv::v1::ROUTING_REDIS_CLUSTER);
+  keyspace.mutable_policy()->set_partitions(2);
+  keyspace.add_partitions()->set_group_id(1);
+  keyspace.add_partitions()->set_group_id(2);
+  state.set_epoch(1);
+  view_.Set(std::make_shared<const ClusterView>(state, NodeId(1)));
+  for (const auto& [slot, attempts] : {std::pair(0u, 2u), {8191u, 1u}, {8192u, 2u}}) {
+    EXPECT_TRUE(Write({}, slot).ok());
+    EXPECT_EQ(attempts_.size(), attempts) << slot;
+  }
 }
 
 }  // namespace

@@ -167,6 +167,27 @@ TEST_F(RedisNodesTest, FullDisksRefuseNewDataButAllowReadsAndDeletes) {
   }
 }
 
+TEST_F(RedisNodesTest, PopsAreSlowedWhileSpaceIsShort) {
+  for (uint32_t machine = 1; machine <= 3; ++machine) {
+    cluster_.machine(machine).disk().SetSize(24 << 20);
+  }
+  FoundRedis();
+  const Connection connection = Connect(1);
+  const std::string job(50'000, 'j');
+  for (int i = 1; i <= 30; ++i) {
+    ASSERT_EQ(Call(connection, "RPUSH jobs " + job), fmt::format(":{}", i));
+  }
+  for (uint32_t machine = 1; machine <= 3; ++machine) {
+    cluster_.machine(machine).disk().LeaveFree(9 << 20);
+  }
+  scheduler_.RunFor(5 * kSecond);
+  const MonotonicTime begun = scheduler_.Now();
+  for (int i = 1; i <= 30; ++i) {
+    ASSERT_EQ(Call(connection, "LPOP jobs").size(), job.size());
+  }
+  EXPECT_GT((scheduler_.Now() - begun) / std::chrono::milliseconds(1), 800);
+}
+
 TEST_F(RedisNodesTest, BackupsAndClonesHoldWholeTransfers) {
   FoundRedis();
   EXPECT_EQ(Call(Connect(1), "SET lasting 1 EX 3600"), "+OK");
@@ -195,6 +216,48 @@ TEST_F(RedisNodesTest, BackupsAndClonesHoldWholeTransfers) {
     ExpectBalanced("clone", before_clone);
     ExpectBalanced("restored", before_changes);
   });
+}
+
+// A blocked client polls only once a second, so these replies come from wake-ups.
+TEST_F(RedisNodesTest, APushWakesTheOldestClientsThatStillWait) {
+  FoundRedis();
+  std::vector<Connection> waiting;
+  for (uint32_t i = 0; i < 7; ++i) {
+    waiting.push_back(Connect(1 + i % 3));
+    waiting.back()->Send("BLPOP other jobs 0\r\n");
+    scheduler_.RunFor(std::chrono::milliseconds(30));
+  }
+  for (const size_t gone : {0U, 1U, 2U}) {
+    waiting[gone]->Close();
+  }
+  const Connection producer = Connect(Follower());
+  EXPECT_EQ(Call(producer, "RPUSH jobs 3 4 5"), ":3");
+  scheduler_.RunFor(std::chrono::milliseconds(200));
+  for (const size_t i : {3U, 4U, 5U}) {
+    EXPECT_EQ(waiting[i]->input, fmt::format("*2\r\n$4\r\njobs\r\n$1\r\n{}\r\n", i));
+  }
+  EXPECT_EQ(Call(producer, "SET other text"), "+OK");
+  scheduler_.RunFor(3 * kSecond);
+  EXPECT_EQ(waiting[6]->input, "");
+  EXPECT_EQ(Call(producer, "BZPOPMIN none 0.1"), "*-1");
+}
+
+TEST_F(RedisNodesTest, BlockedClientsAndSubscribersOutlastAnElection) {
+  FoundRedis();
+  const Connection producer = Connect(Follower());
+  const Connection reader = Connect(Follower());
+  const Connection popper = Connect(Follower());
+  const Connection subscriber = Connect(Follower());
+  EXPECT_EQ(Call(producer, "XADD s 1-1 f old"), "1-1");
+  EXPECT_EQ(Call(subscriber, "SUBSCRIBE news"), "*3|subscribe|news|:1");
+  reader->Send("XREAD BLOCK 0 STREAMS s $\r\n");
+  popper->Send("BZPOPMAX z 0\r\n");
+  scheduler_.RunFor(3 * kSecond);
+  cluster_.Crash(Leader().machine, CrashKind::kPowerLoss);
+  producer->Send("XADD s 1-2 f new\r\nZADD z 1 a 2 b\r\nPUBLISH news hello\r\n");
+  EXPECT_EQ(AwaitReply(reader), "*1|*2|s|*1|*2|1-2|*2|f|new");
+  EXPECT_EQ(AwaitReply(popper), "*3|z|b|2");
+  EXPECT_EQ(AwaitReply(subscriber), "*3|message|news|hello");
 }
 
 }  // namespace

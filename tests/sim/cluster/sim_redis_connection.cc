@@ -44,6 +44,7 @@ SimRedisConnection::SimRedisConnection(SimScheduler* scheduler, SimNetwork* netw
             .service = cluster->node(node)->key_value_service(),
             .entry = server.entry.get(),
             .view = [process = cluster->node(node)] { return process->cluster_view(); },
+            .node = cluster->node(node)->redis_services(),
             .seed = scheduler->RandomFor("redis port", node).Next()},
         cluster->machine(node).runtime().workers.back());
   }

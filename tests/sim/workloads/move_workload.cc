@@ -168,13 +168,15 @@ void MoveWorkload::Act(const ClusterState& state, const Task& task) {
   const bool quorum = task.verb == "move" && (task.numbers[0] + task.numbers[1]) % 3 == 0;
   // The same goes for moves and transfers, and a Redis keyspace.
   const bool is_for_redis = tally_.reads_ok % 3 == 0;
+  const auto redis_routing =
+      tally_.reads_ok % 2 == 0 ? client::Routing::kRedis : client::Routing::kRedisCluster;
   const client::KeyspaceInfo* keyspace = nullptr;
   for (const client::KeyspaceInfo& each : state.keyspaces) {
     if (each.name == context_.keyspace && keyspace == nullptr) {
       keyspace = &each;
     }
     if ((quorum && each.policy.replication == client::Replication::kQuorum) ||
-        (is_for_redis && each.policy.routing == client::Routing::kRedis)) {
+        (is_for_redis && each.policy.routing == redis_routing)) {
       keyspace = &each;
     }
   }

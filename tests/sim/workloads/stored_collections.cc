@@ -18,17 +18,14 @@ constexpr Duration kAuditReadsWithin = std::chrono::seconds(10);
 constexpr int kSweptWithinSeconds = 70;
 
 // One page has all records, so that they are of one moment.
-absl::StatusOr<PageAnswer> ReadLeadersRecords(const WorkloadContext& context,
-                                              const std::string& keyspace) {
+absl::StatusOr<PageAnswer> ReadLeadersRecords(const WorkloadContext& context, GroupId group) {
   ReplicaHost* leader = nullptr;
-  GroupId group{};
   for (uint32_t machine = 1; machine <= context.cluster->size(); ++machine) {
     if (Node* const node = context.cluster->node(machine)) {
       node->replica_host()->Inspect(
           [&](const ReplicaSpec& spec, const raft::RaftNode& replica, const auto&... /*rest*/) {
-            if (spec.keyspace == keyspace && replica.role() == raft::Role::kLeader) {
+            if (spec.group == group && replica.role() == raft::Role::kLeader) {
               leader = node->replica_host();
-              group = spec.group;
             }
           });
     }
@@ -45,15 +42,12 @@ absl::StatusOr<PageAnswer> ReadLeadersRecords(const WorkloadContext& context,
   return std::move(*page).value_or(absl::UnavailableError("no leader has answered"));
 }
 
-}  // namespace
-
-absl::StatusOr<StoredCollections> AuditKeyspace(const WorkloadContext& context,
-                                                const std::string& keyspace) {
-  ASSIGN_OR_RETURN(const PageAnswer page, ReadLeadersRecords(context, keyspace));
+absl::Status AuditPartition(const WorkloadContext& context, GroupId group,
+                            StoredCollections& found) {
+  ASSIGN_OR_RETURN(const PageAnswer page, ReadLeadersRecords(context, group));
   if (page.more) {
     return absl::OutOfRangeError("the records need more than one page");
   }
-  StoredCollections found;
   redis::Auditor::Stored stored;
   for (const kv::v1::ScanEntry& entry : page.entries) {
     stored[entry.key()] = {.value = entry.value(), .due_us = entry.ttl_ms()};
@@ -64,8 +58,23 @@ absl::StatusOr<StoredCollections> AuditKeyspace(const WorkloadContext& context,
   if (!audit.faults.empty()) {
     return absl::DataLossError(audit.faults.front());
   }
-  found.live_pages = audit.live_pages;
-  found.orphans = audit.orphans;
+  found.live_pages += audit.live_pages;
+  found.orphans += audit.orphans;
+  return absl::OkStatus();
+}
+
+}  // namespace
+
+absl::StatusOr<StoredCollections> AuditKeyspace(const WorkloadContext& context,
+                                                const std::string& keyspace) {
+  StoredCollections found;
+  const auto view = context.cluster->NewestView();
+  if (view->keyspace(keyspace) == nullptr) {
+    return absl::NotFoundError("no keyspace is named " + keyspace);
+  }
+  for (const kv::v1::PartitionPlacement& partition : view->keyspace(keyspace)->partitions()) {
+    RETURN_IF_ERROR(AuditPartition(context, GroupId(partition.group_id()), found));
+  }
   return found;
 }
 

@@ -21,6 +21,7 @@
 #include "tests/sim/workloads/monotonic_workload.h"
 #include "tests/sim/workloads/move_workload.h"
 #include "tests/sim/workloads/pair_workload.h"
+#include "tests/sim/workloads/queues_workload.h"
 #include "tests/sim/workloads/quorum_workload.h"
 #include "tests/sim/workloads/redis_workload.h"
 #include "tests/sim/workloads/register_workload.h"
@@ -260,7 +261,7 @@ std::vector<WorkloadKind> OperatorKinds() {
            .share = 0.08,
            .brings = {"register", "quorum"},
            .knobs = {{"nodes", 5}, {"late_nodes", 1}},
-           .excludes = {"ring", "operator", "repartition", "keyspaces", "collections"}},
+           .excludes = {"ring", "operator", "repartition", "keyspaces", "collections", "queues"}},
           // A move by hand pins its partition, and the ring's bounds hold only without pins.
           {.name = "ring",
            .gap = milliseconds(500),
@@ -269,7 +270,7 @@ std::vector<WorkloadKind> OperatorKinds() {
            .share = 0.08,
            .brings = {"register", "quorum"},
            .knobs = {{"nodes", 6}, {"late_nodes", 2}, {"dead_node", 0}},
-           .excludes = {"operator", "collections"}},
+           .excludes = {"operator", "collections", "queues"}},
           {"operator", std::chrono::seconds(2), DrawMoves, MakeWorkload<MoveWorkload>},
           {.name = "repartition",
            .gap = std::chrono::seconds(4),
@@ -293,7 +294,14 @@ std::vector<WorkloadKind> OperatorKinds() {
            .share = 0.4,
            .brings = {"operator"},
            .transacts = true,
-           .prepare = PrepareRedis}};
+           .prepare = PrepareRedis},
+          {.name = "queues",
+           .gap = milliseconds(100),
+           .draw = DrawQueues,
+           .make = MakeQueuesWorkload,
+           .share = 0.4,
+           .brings = {"operator", "repartition"},
+           .prepare = PrepareQueues}};
 }
 
 // These are in no mixture: each fills the nodes' queues or disks, and judges what that does.

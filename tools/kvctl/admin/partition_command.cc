@@ -4,6 +4,7 @@
 #include <utility>
 #include <vector>
 
+#include "common/redis_slot.h"
 #include "common/routing_key.h"
 #include "common/status_macros.h"
 #include "fmt/format.h"
@@ -229,7 +230,9 @@ absl::Status RunLocate(Context& context, client::Client* client, const Partition
   const RoutingRule rule =
       keyspace->policy.routing == client::Routing::kWhole ? RoutingRule::kWhole : RoutingRule::kTag;
   const std::string routing_key(RoutingKey(*key, rule));
-  const uint64_t hash = RoutingHash(routing_key);
+  const bool has_slots = keyspace->policy.routing == client::Routing::kRedisCluster;
+  const uint64_t slot = RedisSlotOf(*key);
+  const uint64_t hash = has_slots ? slot << (64 - kRedisSlotBits) : RoutingHash(routing_key);
   const uint32_t number = PartitionOfHash(hash, static_cast<uint32_t>(keyspace->partitions.size()));
   const client::Partition& partition = keyspace->partitions[number];
   const auto leader = state.state.leaders.find(partition.group_id);
@@ -240,13 +243,17 @@ absl::Status RunLocate(Context& context, client::Client* client, const Partition
     nodes += fmt::format("{}{}", nodes.empty() ? "" : " ", replica.node_id);
     node_ids.push_back(replica.node_id);
   }
-  Table table({"partition", "group", "leader", "replicas", "routing_key", "hash"});
+  Table table(
+      {"partition", "group", "leader", "replicas", "routing_key", has_slots ? "slot" : "hash"});
   table.Add({fmt::to_string(number), fmt::to_string(partition.group_id),
              leader_node == 0 ? "unknown" : fmt::to_string(leader_node), nodes,
-             Printable(routing_key), Hex(hash)});
+             Printable(routing_key), has_slots ? fmt::to_string(slot) : Hex(hash)});
   Json json = {{"keyspace", flags.keyspace}};
   SetBytes(json, "routing_key", routing_key, context.base64());
   json["hash"] = Hex(hash);
+  if (has_slots) {
+    json["slot"] = slot;
+  }
   json["partition"] = number;
   json["group"] = partition.group_id;
   json["leader_node"] = leader_node;

@@ -33,7 +33,8 @@ std::string SomeKeyOf(uint32_t partition, uint32_t partitions) {
 
 bool ServesGets(const client::KeyspaceInfo& keyspace) {
   return RealName(keyspace.name) == keyspace.name &&
-         keyspace.policy.routing != client::Routing::kRedis;
+         keyspace.policy.routing != client::Routing::kRedis &&
+         keyspace.policy.routing != client::Routing::kRedisCluster;
 }
 
 // Makes the partition's leader ask its followers: by a get or, if the keyspace serves none, by a

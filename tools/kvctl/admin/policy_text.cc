@@ -191,7 +191,8 @@ Table KeyspaceTable(const std::vector<client::KeyspaceInfo>& keyspaces) {
     columns.emplace_back("ttl");
   }
   const bool with_routing = std::ranges::any_of(keyspaces, [](const auto& keyspace) {
-    return keyspace.policy.routing == client::Routing::kRedis;
+    return keyspace.policy.routing == client::Routing::kRedis ||
+           keyspace.policy.routing == client::Routing::kRedisCluster;
   });
   if (with_routing) {
     columns.emplace_back("routing");

@@ -49,7 +49,7 @@ bool RecordLoader::Skip(uint64_t records) {
 
 absl::Status RecordLoader::Add(const SavedKeyspace& source, kv::v1::StoredRecord record) {
   const RoutingRule rule = RoutingRuleOf(source.policy());
-  const uint64_t hash = RoutingHash(RoutingKey(record.key(), rule));
+  const uint64_t hash = HashOfKey(record.key(), rule);
   const size_t index = PartitionOfHash(hash, target_.partitions);
   Partition& partition = partitions_[index];
   if (++number_ <= partition.loaded) {

@@ -46,7 +46,7 @@ spec:
           {{- with .Values.options }}
           args:
             {{- range $name, $value := . }}
-            {{- if has $name (list "join" "advertise" "advertise-peer" "listen" "peer-listen" "http" "data-dir") }}
+            {{- if has $name (list "join" "advertise" "advertise-peer" "advertise-resp" "listen" "peer-listen" "http" "data-dir") }}
             {{- fail (printf "options.%s: the chart sets this option" $name) }}
             {{- end }}
             - --{{ $name }}
@@ -70,6 +70,7 @@ spec:
             {{- end }}
             {{- if (.Values.redis).enabled }}
             - {name: KVD_RESP, value: "0.0.0.0:6379={{ .Values.redis.keyspace | default "redis" }}"}
+            - {name: KVD_RESP_REDIRECTS, value: {{ .Values.redis.redirects | default false | quote }}}
             {{- end }}
           ports:
             - {name: client, containerPort: 7400}

@@ -1,0 +1,69 @@
+#include "server/front/resp/blocked_command.h"
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+
+namespace quorate::resp {
+namespace {
+
+// Within these bounds, the blocked clients of a node together try once a millisecond.
+constexpr int64_t kBlockedPauseMinMs = 1000;
+constexpr int64_t kBlockedPauseMaxMs = 10'000;
+constexpr uint64_t kBlockedTimeoutMaxMs = uint64_t{1} << 41;  // 70 years, so nothing overflows
+
+}  // namespace
+
+BlockedCommand::BlockedCommand(Port* port, ClientState* client, std::function<void()> wake)
+    : port_(port), client_(client), waiter_(port->options().node.wakeups->Add(std::move(wake))) {}
+
+BlockedCommand::~BlockedCommand() {
+  port_->options().node.wakeups->Remove(waiter_.id());
+  SetBlocked(false);
+}
+
+internal::v1::RedisWaiter BlockedCommand::BeginAttempt() {
+  const std::chrono::milliseconds pause(
+      std::clamp(port_->metrics().blocked.value(), kBlockedPauseMinMs, kBlockedPauseMaxMs));
+  next_attempt_ = port_->clock().Now() + pause;
+  waiter_.set_lifetime_ms(static_cast<uint32_t>(2 * pause.count()));
+  return waiter_;
+}
+
+MonotonicTime BlockedCommand::Wait(uint64_t timeout_ms) {
+  if (!deadline_) {
+    deadline_ = timeout_ms == 0 || timeout_ms > kBlockedTimeoutMaxMs
+                    ? MonotonicTime::max()
+                    : port_->clock().Now() + std::chrono::milliseconds(timeout_ms);
+  }
+  const MonotonicTime due = std::min(*deadline_, next_attempt_);
+  SetBlocked(true);
+  return due;
+}
+
+void BlockedCommand::End(bool with_error) {
+  deadline_ = MonotonicTime::min();
+  ends_with_error_ = with_error;
+}
+
+void BlockedCommand::Restart() {
+  deadline_.reset();
+  ends_with_error_ = false;
+  SetBlocked(false);
+}
+
+std::string_view BlockedCommand::LastReply() const {
+  return port_->clock().Now() < deadline_.value_or(MonotonicTime::max()) ? ""
+         : ends_with_error_ ? "-UNBLOCKED client unblocked via CLIENT UNBLOCK\r\n"
+         : client_->resp3   ? "_\r\n"
+                            : "*-1\r\n";
+}
+
+void BlockedCommand::SetBlocked(bool blocked) {
+  if (std::exchange(client_->blocked, blocked) != blocked) {
+    port_->Publish(*client_);
+    port_->metrics().blocked.Add(blocked ? 1 : -1);
+  }
+}
+
+}  // namespace quorate::resp
