@@ -37,6 +37,8 @@ if(QUORATE_WITH_PROGRAMS)
   pkg_check_modules(CURL REQUIRED libcurl)
   pkg_check_modules(TINYXML2 REQUIRED IMPORTED_TARGET tinyxml2)
   find_package(BZip2 REQUIRED)
+  # Only its parser is used. Its pkg-config file would add a definition that the precompiled header lacks.
+  find_library(QUORATE_HIREDIS hiredis REQUIRED)
   # For Redis scripts. Lua must be built as C++, so that its errors run destructors. The pkg-config files of
   # the two modules would also link its C build.
   find_library(QUORATE_LUA lua5.1-c++ REQUIRED)

@@ -22,6 +22,7 @@ from selenium.webdriver.support.ui import Select
 
 import cluster
 from cluster import DONE, PATIENCE_S, ClusterTest, run, wait_until
+from resp_client import Client, Error
 
 KVCTL = os.path.join(cluster.BIN, "kvctl")
 MARKUP = '<img src=x onerror="document.title=1"><b>bold</b>'
@@ -259,6 +260,70 @@ class ConsoleTest(BrowserTest):
         self.see_marked("%zz%<b>", "dd")
         self.assertEqual(len(self.texts(".error")), 1)
 
+    def test_redis_keys_of_each_type_come_in_pages(self):
+        self.nodes.create_keyspace("jobs", "--routing", "redis")
+        self.open(self.url + "/keys/jobs")
+        self.see("--resp HOST:6379", ".error code")
+        self.nodes.nodes[0].stop()
+        self.nodes.enable_resp()
+        self.nodes.start()
+        self.nodes.nodes[0].wait_ready()
+        names = [f"n{i:02}" for i in range(70)]
+        pairs = [word for pair in enumerate(names) for word in pair]
+        client = self.enterContext(Client(self.nodes.nodes[0].resp_port))
+        for words in (("AUTH", "jobs", "-"), ("SELECT", 3), ("SET", "", MARKUP, "EX", 86_399), ("HSET", "hash", *pairs),
+                      ("RPUSH", "list", *names), ("SADD", "set", *names), ("ZADD", "zset", *pairs),
+                      *(("XADD", "stream", i + 1, *pairs[i:i + 14]) for i in range(0, 140, 14)),
+                      ("XGROUP", "CREATE", "stream", MARKUP, 0), *[("RPUSH", b"\xff", b"\xfe" * 1_000_000)] * 18):
+            self.assertNotIsInstance(client.call(*words), Error)
+        self.wait(lambda: self.browser.refresh() if self.texts(".error") else "Page 1" in self.texts(".note"),
+                  "the port is announced")
+        Select(self.browser.find_element(By.TAG_NAME, "select")).select_by_value("3")
+        self.see("string\t49 B\t23h", "tr")
+        for kind, wanted in (("hash", "69"), ("list", "-1"), ("set", "*69"), ("zset", "69"), ("stream", "127")):
+            self.browser.find_element(By.LINK_TEXT, kind).click()
+            self.see("Page 1", f"#{kind}")
+            first = self.texts(".card td button")
+            self.press("Next page")
+            self.see("Page 2", f"#{kind}")
+            self.assertCountEqual([text for text in first + self.texts(".card td button") if text[0] == "n"], names)
+            self.browser.find_element(By.CSS_SELECTOR, "h3 input").send_keys(wanted, Keys.ENTER)
+            self.see("Page 1", f"#{kind}")
+            self.see("n69", "td")
+        self.see("0\t0\t10\t0-0", "#groups tr")
+        self.assertEqual((self.texts("#groups td")[0], self.texts("main img, main b")), (MARKUP, []))
+        self.go("/redis/jobs/3/%ff")
+        self.wait(lambda: len(self.texts("#list td button")) == 9, "large elements shorten the page")
+        self.browser.find_element(By.CSS_SELECTOR, "#list td button").click()
+        self.see("not text; only the beginning", "h3")
+        self.go("/redis/jobs/3/")
+        self.see(MARKUP, "pre")
+        self.go("/redis/jobs/0/hash")
+        self.see("no such key", ".error")
+        self.assertIn("cannot show this kind", self.browser.execute_script("""return import("/api.js").then(({call}) =>
+            call("redis_rows", {keyspace: "jobs", database: 3, key_b64: "", kind: "DEL"})).catch(String)"""))
+        self.assert_no_page_error()
+
+    def test_a_redis_cluster_that_redirects_is_shown_without_its_first_node(self):
+        nodes = self.new_cluster(3)
+        nodes.enable_resp()
+        nodes.start_and_init("--resp-redirects")
+        wait_until(lambda: len(nodes.status()["meta_nodes"]) == 3, PATIENCE_S, "three voters")
+        nodes.create_keyspace("redis", "--routing", "redis-cluster", "--partitions", "8")
+        names = [f"k{i:02}" for i in range(60)]
+        clients = [self.enterContext(Client(node.resp_port)) for node in nodes.nodes]
+        for name in names:
+            wait_until(lambda: any(each.call("SET", name, 1) == "OK" for each in clients), PATIENCE_S, name)
+        self.open(self.serve(nodes.kvctl_command("console"))[1]["url"] + "/keys/redis")
+        self.see("Page 1")
+        first = self.texts("a.key")
+        nodes.nodes[0].kill()
+        self.press("Next page")
+        self.see("Page 2")
+        self.assertCountEqual(first + self.texts("a.key"), names)
+        self.browser.find_element(By.CSS_SELECTOR, "input").send_keys("k?7", Keys.ENTER)
+        self.wait(lambda: sorted(self.texts("a.key")) == names[7::10], "the pattern")
+
     def test_charts_go_on_while_another_view_is_shown(self):
         self.open(self.url + "/keys/notes")
         self.wait(lambda: self.browser.execute_script(
@@ -409,13 +474,19 @@ class DemoTest(BrowserTest):
         self.assertNotIn("greeting", self.texts("body")[0])
         self.assert_code(DONE, run([*admin, "grant", "guest", "read", "demo"]))
         self.assertIn("greeting", [row["key"] for row in top(guest)["keys"]])
+        self.go("/redis/redis")
+        self.see("NOPERM", ".error")
+        self.assert_code(DONE, run([*admin, "grant", "guest", "read", "redis"]))
+        self.press("List")
+        self.see("Nothing is here")
+        self.open(self.serve([*admin, "--output", "json", "console"])[1]["url"] + "/redis/redis")
+        self.see("Nothing is here")
 
-    def test_a_redis_keyspace_offers_scripts_and_no_key_browser(self):
+    def test_a_redis_keyspace_offers_scripts_and_no_default_ttl(self):
         _, demo = self.serve([KVCTL, "demo", "--nodes", "1", "--output", "jsonl"])
         console = self.serve([KVCTL, "--endpoints", demo["endpoints"][0], "--output", "json", "console"])[1]
         self.open(console["url"] + "/keyspace/redis")
         self.see("only Redis clients", "dd")
-        self.assertNotIn("Browse all keys", self.texts("main")[0])
         self.assertEqual(self.browser.find_elements(By.NAME, "ttl_ms"), [])
         Select(self.browser.find_element(By.NAME, "scripts")).select_by_visible_text("off")
         self.press("Preview the change")
@@ -471,7 +542,9 @@ class DemoTest(BrowserTest):
         _, demo = self.serve([KVCTL, "demo", "--console", "--nodes", "3", "--output", "jsonl"])
         kvctl = [KVCTL, "--endpoints", demo["endpoints"][1], "--timeout", "60s", "--output", "json"]
         self.assertEqual(run([*kvctl, "status"]).json()["settings"]["replace_after_ms"], 0)
-        self.open(demo["console"])
+        self.open(demo["console"].removesuffix("/lab") + "/redis/redis/0/orders")
+        self.see("packers", "td")
+        self.go("/lab")
         self.run_experiment("Cut off a zone")
         self.see("node 1 is alone", ".claim")
         self.go("/node/1")

@@ -42,11 +42,15 @@ quorate_library(quorate_kvctl
           console/console_settings.cc demo/lab.cc demo/lab_clients.cc demo/peer_links.cc
           measure/distribution.cc measure/measurements.cc measure/replay.cc measure/reports.cc
           measure/staleness_command.cc measure/top_command.cc measure/tuning.cc measure/tuning_plot.cc
-          admin/wait_loop.cc cli/command_error.cc output/row_list.cc
+          admin/wait_loop.cc cli/command_error.cc output/row_list.cc console/redis_browser.cc
+          redis/changed_keys.cc redis/copy_run.cc redis/copy_step.cc redis/key_comparison.cc
+          redis/key_copier.cc redis/key_names.cc redis/key_reader.cc redis/key_scan.cc redis/redis_command.cc
+          redis/redis_connection.cc redis/redis_server.cc redis/redis_url.cc redis/reply_reader.cc
+          redis/stream_reader.cc redis/redis_reply.cc
   DEPENDS quorate_client quorate_json_lines quorate_man CLI11::CLI11 PkgConfig::XXHASH
           PkgConfig::LIBEDIT PkgConfig::UNPACKERS BZip2::BZip2 absl::flat_hash_map absl::strings fmt::fmt
           quorate_proto_manifest PkgConfig::TINYXML2 OpenSSL::Crypto absl::cord absl::time ${CMAKE_DL_LIBS}
-          quorate_console_page PkgConfig::HTTPLIB)
+          quorate_console_page PkgConfig::HTTPLIB ${QUORATE_HIREDIS} OpenSSL::SSL)
 quorate_unoptimised_under_sanitizers(quorate_kvctl)
 # libcurl is loaded at run time; see backup/s3/libcurl.h.
 target_include_directories(quorate_kvctl SYSTEM PRIVATE ${CURL_INCLUDE_DIRS})
@@ -65,4 +69,5 @@ quorate_test(kvctl_test ONE_THREAD
           kvctl_test.cc output/ttl_text_test.cc backup/catalog_test.cc backup/record_file_test.cc
           backup/s3/s3_settings_test.cc measure/tuning_test.cc admin/wait_loop_test.cc cli/moment_test.cc
           cli/command_error_test.cc output/row_list_test.cc
+          redis/key_reader_test.cc redis/redis_url_test.cc redis/reply_reader_test.cc
   DEPENDS quorate_kvctl)

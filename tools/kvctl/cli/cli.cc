@@ -19,6 +19,7 @@
 #include "tools/kvctl/cli/suggestions.h"
 #include "tools/kvctl/output/text_format.h"
 #include "tools/kvctl/process/supervisor.h"
+#include "tools/kvctl/redis/redis_url.h"
 #include "tools/kvctl/shell/complete_command.h"
 
 namespace quorate::kvctl {
@@ -407,8 +408,8 @@ Command AllCommands() {
                     AddConflictsCommand});
   add("Keys", {AddPutCommand, AddGetCommand, AddDelCommand, AddIncrCommand, AddTouchCommand,
                AddBatchCommand, AddScanCommand, AddWatchCommand, AddLockCommand});
-  add("Bulk data and backups",
-      {AddImportCommand, AddExportCommand, AddBackupCommand, AddRestoreCommand, AddLoadCommand});
+  add("Bulk data and backups", {AddImportCommand, AddExportCommand, AddBackupCommand,
+                                AddRestoreCommand, AddRedisCommand, AddLoadCommand});
   add("Security and quotas", {AddCertCommand, AddUserCommand, AddAuthCommand, AddQuotaCommand});
   add("Tools",
       {AddContextCommand, AddDemoCommand, AddShellCommand, AddVersionCommand, AddHelpCommand});
@@ -454,7 +455,9 @@ int RunCommandLine(int argc, char** argv) {
   auto options = ResolveSettings(typed.flags, FromEnvironment, !offline);
   const bool json = WantsJson(typed, options);
   const auto refuse = [&](const std::string& message) {
-    PrintError(json, /*command=*/"", {.code = kExitUsage, .reason = "usage", .message = message});
+    PrintError(
+        json, /*command=*/"",
+        {.code = kExitUsage, .reason = "usage", .message = WithoutUrlPasswords(message, words)});
     return kExitUsage;
   };
   // --help-all lists the variables of the other commands too.

@@ -18,7 +18,7 @@ AddCommandFunction AddInitCommand, AddStatusCommand, AddHealthCommand, AddTasksC
     AddShellCommand, AddHelpCommand, AddPartitionMoveCommands, AddPartitionRecoverCommand,
     AddPartitionUnpinCommand, AddClusterSetCommand, AddBalanceCommand, AddWhatIfCommand,
     AddBackupCommand, AddRestoreCommand, AddKeyspaceCloneCommand, AddKeyspaceDropCommands,
-    AddTopCommand, AddStalenessCommands, AddConsoleCommand;
+    AddTopCommand, AddStalenessCommands, AddConsoleCommand, AddRedisCommand;
 
 }  // namespace quorate::kvctl
 

@@ -17,6 +17,8 @@
 #include "tools/kvctl/admin/policy_text.h"
 #include "tools/kvctl/admin/task_rows.h"
 #include "tools/kvctl/console/console_settings.h"
+#include "tools/kvctl/console/redis_browser.h"
+#include "tools/kvctl/console/shown_value.h"
 #include "tools/kvctl/measure/reports.h"
 #include "tools/kvctl/output/receipt_text.h"
 #include "tools/kvctl/output/text_format.h"
@@ -29,11 +31,7 @@ constexpr std::chrono::milliseconds kStatusesReusedFor(900);
 constexpr std::chrono::milliseconds kLeaderHandoverTime(300);
 constexpr uint32_t kConsoleSamplesMax = 12'000;
 constexpr size_t kConsoleTopRows = 10;
-constexpr uint64_t kKeysOfAPage = 50;
-// A large value ends a scan's answer early, and very many deleted keys can leave it empty.
-constexpr uint64_t kScansOfAPageMax = 2 * kKeysOfAPage;
 constexpr size_t kPreviewLength = 80;
-constexpr size_t kValueLengthShown = size_t{64} << 10;
 
 Json PartitionsJson(const NodeStatuses& answers, const client::KeyspaceInfo& keyspace) {
   // A leader that is cut off has not heard of its successor, whose term is higher.
@@ -224,19 +222,6 @@ Json AnswerTuning(Context& context, const Json& request) {
   return {{"staleness", StalenessJson(result.samples)}, {"tuning", std::move(json)}};
 }
 
-// Returns the beginning of a value, as text or else with escapes.
-Json ShownValue(const std::string& value, size_t length) {
-  const bool is_text = IsUtf8(value);
-  const std::string text = is_text ? Cut(value, length) : Printable(value.substr(0, length / 4));
-  const bool is_cut = is_text ? text != value : value.size() > length / 4;
-  return {{"text", is_cut && !is_text ? text + "…" : text},
-          {"binary", !is_text},
-          {"cut", is_cut},
-          // The page cannot tell this from the beginning alone.
-          {"cut_json", is_cut && length == kValueLengthShown && Json::accept(value)},
-          {"size", BytesText(value.size())}};
-}
-
 // `entry` is a ScanEntry or a GetResult.
 Json EntryJson(const std::string& key, const auto& entry, size_t length) {
   Json values = Json::array({ShownValue(entry.value, length)});
@@ -256,10 +241,10 @@ Json AnswerScan(Context& context, const Json& request) {
   client::ScanPage page;
   page.next_page_token = FromBase64(request.value("page_token", "")).value_or("?");
   Json entries = Json::array();
-  for (uint64_t scans = 0; scans < kScansOfAPageMax && entries.size() < kKeysOfAPage; ++scans) {
+  for (uint64_t scans = 0; scans < kScansOfAPageMax && entries.size() < kRowsOfAPage; ++scans) {
     page = keyspace.Scan({.prefix = request.value("prefix", "")},
                          {.timeout = context.options().timeout,
-                          .limit = kKeysOfAPage - entries.size(),
+                          .limit = kRowsOfAPage - entries.size(),
                           .page_token = page.next_page_token});
     if (!page.ok()) {
       return ErrorJson(page);
@@ -295,15 +280,18 @@ ConsoleCalls ConsoleCallsOf(Context* context) {
   const auto with_context = [context](Json (*answer)(Context&, const Json&)) {
     return [context, answer](const Json& request) { return answer(*context, request); };
   };
-  return {{"cluster",
-           [context, poller = std::make_shared<ClusterPoller>()](const Json& request) {
-             return AnswerCluster(*context, poller.get(), request);
-           }},
-          {"tuning", with_context(AnswerTuning)},
-          {"sizes", with_context(AnswerSizes)},
-          {"scan", with_context(AnswerScan)},
-          {"get", with_context(AnswerGet)},
-          {"alter", with_context(AnswerAlter)}};
+  ConsoleCalls calls = {
+      {"cluster",
+       [context, poller = std::make_shared<ClusterPoller>()](const Json& request) {
+         return AnswerCluster(*context, poller.get(), request);
+       }},
+      {"tuning", with_context(AnswerTuning)},
+      {"sizes", with_context(AnswerSizes)},
+      {"scan", with_context(AnswerScan)},
+      {"get", with_context(AnswerGet)},
+      {"alter", with_context(AnswerAlter)}};
+  calls.merge(RedisBrowserCalls(context));
+  return calls;
 }
 
 }  // namespace quorate::kvctl

@@ -9,6 +9,7 @@
 #include "fmt/format.h"
 #include "tools/kvctl/admin/meta_call.h"
 #include "tools/kvctl/console/console_calls.h"
+#include "tools/kvctl/console/redis_browser.h"
 
 namespace quorate::kvctl {
 namespace {
@@ -31,6 +32,24 @@ std::vector<std::pair<std::string, client::Policy>> LabKeyspaces() {
           {"carts", sloppy},
           {"clicks", client::Altered(sloppy, {.read_quorum = client::QuorumSize::kOne,
                                               .write_quorum = client::QuorumSize::kOne})}};
+}
+
+// Gives the key browser one key of each type.
+void StoreRedisSamples(Context& context) {
+  const absl::Status stored = RunInRedisKeyspace(
+      context, "redis",
+      {{"DEL", "jobs", "orders"},  // in case this runs twice
+       {"SET", "session:anna", R"({"user":"anna","theme":"dark"})", "EX", "86400"},
+       {"HSET", "stock", "apple", "40", "pear", "25", "plum", "90"},
+       {"RPUSH", "jobs", R"({"mail":"anna"})", R"({"mail":"ben"})"},
+       {"SADD", "customers", "anna", "ben"},
+       {"ZADD", "bestsellers", "2", "apple", "1", "pear", "7", "plum"},
+       {"XADD", "orders", "*", "customer", "anna", "item", "2 apples"},
+       {"XADD", "orders", "*", "customer", "ben", "item", "7 plums"},
+       {"XGROUP", "CREATE", "orders", "packers", "0"}});
+  if (!stored.ok()) {
+    context.Warn("the keyspace redis lacks its sample keys: " + std::string(stored.message()));
+  }
 }
 
 }  // namespace
@@ -81,6 +100,7 @@ absl::Status Lab::Open(GlobalOptions options, uint16_t port) {
     }
     names.push_back(name);
   }
+  StoreRedisSamples(*context_);
   clients_ = std::make_unique<LabClients>(*std::move(load), std::move(names));
   ConsoleCalls calls = ConsoleCallsOf(context_.get());
   calls["lab"] = [this](const Json& request) { return Answer(request); };

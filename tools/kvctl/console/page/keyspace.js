@@ -18,6 +18,7 @@ import {
   valueIn,
 } from "./dom.js";
 import { loadCharts } from "./overview.js";
+import { servesRedis } from "./redis.js";
 import { settingsForm } from "./settings.js";
 import { sizeLine } from "./sizes.js";
 import { keyLink, visibleKey } from "./text.js";
@@ -216,14 +217,14 @@ export function keyspace(name, signal, refresh) {
     update(cluster) {
       const own = cluster.keyspaces.find((each) => each.name === name);
       if (!own) throw new Error(`no keyspace is named ${name}`);
-      const isRedis = own.routing === "redis";
-      browse.toggleAttribute("hidden", isRedis);
+      const isRedis = servesRedis(own.routing);
+      if (isRedis) browse.setAttribute("href", `#/redis/${name}`);
       patch(title, [name, badge(own.pacelc), own.changing && badge("its settings are changing", "degraded")]);
       patch(
         guarantees,
         factList([
           ["Replication", `${own.replication}, with ${own.replicas} replicas and ${own.partitions} partitions`],
-          ["Routing", isRedis ? "redis: only Redis clients can read and write its keys" : undefined],
+          ["Routing", isRedis ? `${own.routing}: only Redis clients can read and write its keys` : undefined],
           ["In a network partition", own.during_partition],
           ["A read costs", own.read_cost],
           ["A write costs", own.write_cost],

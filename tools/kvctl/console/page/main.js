@@ -6,9 +6,10 @@ import { keyspace } from "./keyspace.js";
 import { lab, pastLab } from "./lab.js";
 import { node } from "./node.js";
 import { overview, pastLoad } from "./overview.js";
+import { redis } from "./redis.js";
 
 const CLUSTER_PAUSE_MS = 1500;
-const VIEWS = new Map(Object.entries({ keyspace, keys, lab, node }));
+const VIEWS = new Map(Object.entries({ keyspace, keys, lab, node, redis }));
 
 const [header, trouble, main] = /** @type {[HTMLElement, HTMLElement, HTMLElement]} */ (
   ["header", "#trouble", "main"].map((name) => document.querySelector(name))

@@ -1,6 +1,7 @@
 // The first page: health, the ring, tasks, rates, keyspaces and nodes.
 import { Past, timeChart } from "./charts.js";
 import { badge, bytes, card, h, link, note, number, patch, prose, table, time, valueIn } from "./dom.js";
+import { servesRedis } from "./redis.js";
 import { nodeColour, ring } from "./ring.js";
 import { qualified, watchSizes } from "./sizes.js";
 
@@ -65,7 +66,7 @@ function taskList({ tasks, keyspaces }) {
 
 /** @type {(cluster: Cluster, sizes: Size[]) => Element} */
 function keyspaceTable({ keyspaces, load }, sizes) {
-  const rows = keyspaces.map(({ name, pacelc, replication, replicas, partitions }) => {
+  const rows = keyspaces.map(({ name, pacelc, replication, replicas, partitions, routing }) => {
     const own = load.keyspaces.find((each) => each.keyspace === name);
     const size = sizes.find((each) => each.name === name);
     const rates = [own?.reads_per_second, own?.writes_per_second, own?.failures_per_second].map((rate) =>
@@ -81,7 +82,7 @@ function keyspaceTable({ keyspaces, load }, sizes) {
       size ? qualified(size, bytes(size.bytes)) : "–",
       ...rates,
       ...latencies,
-      link("keys", name, "Keys"),
+      link(servesRedis(routing) ? "redis" : "keys", name, "Keys"),
     ];
   });
   return table(

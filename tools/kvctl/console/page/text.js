@@ -34,7 +34,7 @@ export function visible(text, kind) {
 }
 
 /** @type {(key: string) => string} */
-const pathOfKey = (key) => key.replace(/[^\w.~:/-]/g, (byte) => `%${hex(byte)}`);
+export const pathOfKey = (key) => key.replace(/[^\w.~:/-]/g, (byte) => `%${hex(byte)}`);
 /** @type {(path: string) => string} */
 export const keyOfPath = (path) =>
   path.replace(/%([0-9a-f]{2})/gi, (_, digits) => String.fromCharCode(Number.parseInt(digits, 16)));
@@ -50,9 +50,9 @@ export function visibleKey(key) {
 
 /** @type {(keyspace: string, key: string) => string} */
 export const keyAddress = (keyspace, key) => `#/keys/${keyspace}/${pathOfKey(key)}`;
-/** @type {(keyspace: string, key: string) => Element} */
-export const keyLink = (keyspace, key) =>
-  h("a", { class: "key clipped", href: keyAddress(keyspace, key) }, visibleKey(key));
+/** @type {(keyspace: string, key: string, href?: string) => Element} */
+export const keyLink = (keyspace, key, href = keyAddress(keyspace, key)) =>
+  h("a", { class: "key clipped", href }, key ? visibleKey(key) : mark("empty"));
 
 /**
  * Returns "" unless the value is a JSON object or array. Only the space between tokens changes: parsing and printing

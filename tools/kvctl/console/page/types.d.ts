@@ -1,4 +1,4 @@
-// What the page uses of kvctl's answers (console_calls.cc, demo/lab.cc) and of Chart.js.
+// What the page uses of kvctl's answers (console_calls.cc, redis_browser.cc, demo/lab.cc) and of Chart.js.
 type Health = "healthy" | "degraded" | "unavailable";
 type Basis = "no data" | "predicted" | "measured" | "guaranteed";
 type Percentiles = { p50: number | null; p99: number | null; max: number | null } | null;
@@ -137,6 +137,13 @@ interface Entry {
   ttl: string;
   values: Value[];
 }
+interface RedisEntry {
+  key_b64: string;
+  type: "string" | "hash" | "list" | "set" | "zset" | "stream";
+  /** The bytes of a string, or the elements of a collection. */
+  size: number;
+  ttl: string;
+}
 interface LabStream {
   done: number;
   failed: number;
@@ -171,6 +178,9 @@ interface Answers {
   sizes: { keyspaces: Size[] };
   scan: { entries: Entry[]; next_page_token: string; receipt: string };
   get: Entry & { receipt: string };
+  redis_scan: { entries: RedisEntry[]; next_page_token: string };
+  redis_get: RedisEntry & { value?: Value };
+  redis_rows: { rows: Value[][]; next_page_token: string };
   alter: { changed: boolean; gained: string[]; lost: string[]; pacelc: string; from: string };
   lab: {
     keyspaces: string[];
@@ -193,6 +203,11 @@ interface View {
   /** Gets what follows the name in the address, which can change while the view stays. */
   open?(path: string): void;
 }
+/** `next` is the token of the following page, or empty. */
+type Page = { content: Content; next: string; remark?: string };
+type Pager = { element: Element; form: Element; restart(): void };
+/** What a key browser shows of one key. */
+type Shown = { facts: [string, Content][]; content: Content };
 /** A prediction for one keyspace. `holds` gets its clients at the nodes that the fault hits, and at the rest. */
 interface Claim {
   expect: string;
