@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/python3
 """Runs other people's Redis tests and programs through a follower of three kvd, in a network namespace.
 
   tests/redis/main.py [--real] [-k PATTERN]…

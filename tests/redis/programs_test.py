@@ -9,10 +9,9 @@ import re
 import cluster
 import outside
 import served
+from served import PYTHON
 
 APPS = pathlib.Path(__file__).with_name("apps")
-# Debian's own, which finds Debian's pytest.
-PYTHON = "/usr/bin/python3"
 
 
 class LibrariesTest(served.ServedTest):
@@ -22,13 +21,20 @@ class LibrariesTest(served.ServedTest):
         settings = (tests / "settings" / "sqlite.py").read_text()
         (self.folder / "test_settings.py").write_text(settings.replace(":6379", f":{self.port}"))
         # This replaces the project's own, which needs a plugin for coverage.
-        (self.folder / "pytest.ini").write_text("[pytest]\nDJANGO_SETTINGS_MODULE = test_settings\n")
+        (self.folder / "pytest.ini").write_text(
+            "[pytest]\naddopts = -p no:asyncio\nDJANGO_SETTINGS_MODULE = test_settings\n")
         output = self.output_of(PYTHON, "-m", "pytest", "-c", "pytest.ini", "--quiet", "--tb=short", "-rs", tests)
         print(output)
         self.assertGreaterEqual(int(re.findall(r"(\d+) passed", output)[-1]), 127)
 
     def test_django_keeps_its_cache_and_sessions(self):
         self.assertEqual(self.output_of(PYTHON, APPS / "django_app.py", self.port), "ok\n")
+
+    def test_channels_delivers_messages(self):
+        self.assertEqual(self.output_of(PYTHON, APPS / "channels_app.py", self.port), "ok\n")
+
+    def test_limits_counts_hits(self):
+        self.assertEqual(self.output_of(PYTHON, APPS / "limits_app.py", self.port), "ok\n")
 
     def test_redlock_and_a_rate_limiter_work(self):
         self.assertEqual(self.output_of("node", APPS / "redlock_app.js", self.port), "ok\n")

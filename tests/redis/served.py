@@ -11,6 +11,10 @@ import outside
 import redis_server
 from cluster import PATIENCE_S
 
+FLAGS = ("--memory-limit-bytes", "2GiB")
+# Debian's own, which finds Debian's packages.
+PYTHON = "/usr/bin/python3"
+
 
 def is_listening(port: int) -> bool:
     with socket.socket() as probe:
@@ -20,19 +24,30 @@ def is_listening(port: int) -> bool:
 def start_with_keyspace(nodes: cluster.Cluster) -> None:
     """Starts the nodes with Redis ports, and creates the keyspace that these serve."""
     nodes.enable_resp()
-    nodes.start_and_init("--memory-limit-bytes", "2GiB")
-    # One of Redis's tests stores 4 MB.
-    nodes.create_keyspace("redis", "--routing", "redis", "--scripts", "on", "--value-bytes-max", "4MiB")
+    nodes.start_and_init(*FLAGS)
+    # One of redis-py's tests stores 5 MB.
+    nodes.create_keyspace("redis", "--routing", "redis", "--scripts", "on", "--value-bytes-max", "5MiB")
+
+
+def ids_of(nodes: cluster.Cluster) -> dict[cluster.Node, int]:
+    ids = {node["address"]: node["id"] for node in nodes.kvctl_again("node", "list").json()["nodes"]}
+    return {node: ids[node.address] for node in nodes.nodes}
+
+
+def holders_of(nodes: cluster.Cluster) -> list[cluster.Node]:
+    """Returns those with a replica of the keyspace `redis`."""
+    holders = [each["node"] for each in nodes.kvctl_again("partition", "describe", "redis", "0").json()["replicas"]]
+    return [node for node, number in ids_of(nodes).items() if number in holders]
 
 
 def leader_of(nodes: cluster.Cluster) -> cluster.Node:
     """Waits until the keyspace `redis` has one."""
-    addresses = {node["id"]: node["address"] for node in nodes.kvctl_again("node", "list").json()["nodes"]}
+    ids = ids_of(nodes)
     found: list[cluster.Node] = []
 
     def look() -> bool:
         leader = nodes.kvctl_again("partition", "describe", "redis", "0").json()["leader_node"]
-        found.extend(node for node in nodes.nodes if node.address == addresses.get(leader))
+        found.extend(node for node in nodes.nodes if ids[node] == leader)
         return bool(found)
     cluster.wait_until(look, PATIENCE_S, "the keyspace has a leader")
     return found[0]
@@ -42,15 +57,24 @@ class ServedTest(cluster.ClusterTest):
     """`port` serves an empty Redis keyspace with scripts, at a node that does not lead it."""
 
     real = False  # a real Redis serves `port` instead
+    fixed_port = 0  # 0: any
+    node_count = 3
 
     def setUp(self) -> None:
         self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="quorate-test-")))
         self.port = self.start_real_redis() if self.real else self._start_quorate()
 
     def _start_quorate(self) -> int:
-        nodes = self.new_cluster()
-        start_with_keyspace(nodes)
-        return nodes.nodes[nodes.nodes.index(leader_of(nodes)) - 1].resp_port
+        self.nodes = self.new_cluster(self.node_count)
+        start_with_keyspace(self.nodes)
+        leader = leader_of(self.nodes)
+        self.follower = next(node for node in holders_of(self.nodes) if node is not leader)
+        if self.fixed_port:
+            self.follower.kill()
+            self.follower.resp_port = self.fixed_port
+            self.follower.start(*FLAGS)
+            self.follower.wait_ready()
+        return self.follower.resp_port
 
     def start_server(self, port: int, *command: str) -> None:
         """Starts a fetched program, which ends with the test, and waits for its port."""
@@ -63,7 +87,7 @@ class ServedTest(cluster.ClusterTest):
 
     def start_real_redis(self) -> int:
         """Returns the port of an empty Redis 7.0."""
-        port, = cluster.free_ports(1)
+        port = self.fixed_port or cluster.free_ports(1)[0]
         self.start_server(port, "redis-server", "--bind", "127.0.0.1", "--port", str(port), "--save", "")
         return port
 

@@ -67,6 +67,9 @@ class SuiteTest(served.ServedTest):
     def test_unit_multi(self):
         self.run_unit("multi", passes_min=25)
 
+    def test_unit_pubsub(self):
+        self.run_unit("pubsub", passes_min=14)
+
     def test_unit_scan(self):
         self.run_unit("scan", passes_min=16)
 

@@ -13,6 +13,7 @@ import builds  # noqa: E402
 import cache_hits  # noqa: E402
 import figures  # noqa: E402
 import main  # noqa: E402
+import redis_collections  # noqa: E402
 import redis_server  # noqa: E402
 import redis_speed  # noqa: E402
 import servers  # noqa: E402
@@ -241,6 +242,12 @@ class RedisPortTest(unittest.TestCase):
     def test_takes_ratios_within_each_round(self):
         rates = {"SET | 64": {"leader": [10, 40, 90], "follower": [5, 5, 5], "Valkey": [20, 10, 100]}}
         self.assertIn("| SET | 64 | 0.90 (0.50–4.00) | 0.25 (0.05–0.50) |", redis_speed.tables(rates, ["Valkey"]))
+
+    def test_a_run_grows_only_until_it_fills_the_time(self):
+        for rate, expected in ((5, [16]), (50_000, [16, 512, 16_384, 50_000])):
+            runs = []
+            self.assertEqual(redis_collections.timed_rate(lambda count: runs.append(count) or rate, [], 1), rate)
+            self.assertEqual(runs, expected)
 
     def test_exact_lru_evicts_the_key_that_was_used_longest_ago(self):
         model = cache_hits.ExactLru(room=2)

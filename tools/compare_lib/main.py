@@ -19,6 +19,7 @@ import growth
 import imports
 import libraries
 import overload
+import redis_collections
 import redis_server
 import redis_speed
 import servers
@@ -61,6 +62,8 @@ def add_comparisons(parser: argparse.ArgumentParser) -> None:
                         help="one node with the threads of so many cores: its busiest threads and locks")
     others.add_argument("--redis", action="store_true",
                         help="redis-benchmark on the Redis port, beside Valkey or Redis, and Kvrocks")
+    others.add_argument("--redis-collections", action="store_true",
+                        help="the same with collections of a thousand and a million elements, and BullMQ")
     others.add_argument("--cache", choices=("lru", "lfu"),
                         help="beside exact LRU: a cache whose budget is ten times the node's memory limit")
     others.add_argument("--against", metavar="COMMIT",
@@ -121,8 +124,8 @@ def check_together(parser: argparse.ArgumentParser, options: argparse.Namespace)
     if alone and (options.expiry or watching_series(options)):
         parser.error("--ceiling, --ycsb, --transactions, --libraries, --slow-disk, --overload and --cores go with no "
                      "other one")
-    if (options.redis or options.cache) and (options.expiry or watching_series(options)):
-        parser.error("--redis and --cache go with no other comparison")
+    if (options.redis or options.redis_collections or options.cache) and (options.expiry or watching_series(options)):
+        parser.error("--redis, --redis-collections and --cache go with no other comparison")
     if options.cores is not None and options.cores < 1:
         parser.error("--cores must be above 0")
     if watching_series(options) and (options.modes or options.expiry or options.against or options.against_programs):
@@ -212,7 +215,7 @@ class Comparison:
         self.versions = {"quorate": output_of([os.path.join(BINARIES, "kvd"), "--version"]),
                          "commit": output_of(["git", "describe", "--always", "--dirty"])}
         if any((options.growth, options.backup, options.slow_disk, options.overload, options.cores, options.libraries,
-                options.redis, options.cache)):
+                options.redis, options.redis_collections, options.cache)):
             return
         if options.against:
             commit = builds.commit_of(options.against)
@@ -375,6 +378,8 @@ def own_tables(comparison: Comparison, options: argparse.Namespace, folder: str)
         return libraries.compare(BINARIES, options.rounds, options.seconds, folder)
     if options.redis:
         return redis_speed.compare(BINARIES, options.rounds, options.seconds, folder)
+    if options.redis_collections:
+        return redis_collections.compare(BINARIES, options.rounds, options.seconds, options.quick, folder)
     if options.cache:
         return cache_hits.compare(BINARIES, options.cache, options.quick, folder)
     if options.slow_disk:

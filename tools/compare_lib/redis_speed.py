@@ -7,6 +7,7 @@ import os
 import pathlib
 import subprocess
 import sys
+from collections.abc import Callable, Iterator
 from typing import Any
 
 import figures
@@ -49,8 +50,8 @@ class RedisKeyspace(servers.Quorate):
 
     def start(self) -> None:
         self._start_nodes(with_resp=True)
-        self._wait(lambda: self._kvctl("keyspace", "create", "redis", "--routing", "redis").returncode == 0,
-                   "kvctl keyspace create redis")
+        create = ("keyspace", "create", "redis", "--routing", "redis", "--scripts", "on")
+        self._wait(lambda: self._kvctl(*create).returncode == 0, "kvctl keyspace create redis")
         self._wait(lambda: self._kvctl("health").returncode == 0, "three kvd healthy")
 
     def roles(self) -> dict[str, str]:
@@ -104,7 +105,7 @@ def _from_conda_forge(name: str, version: str) -> str | None:
     return None
 
 
-def _output(program: str, *words: object) -> str:
+def output_of(program: str, *words: object) -> str:
     done = subprocess.run([program, *map(str, words)], env=redis_server.environment_for(os.path.dirname(program)),
                           capture_output=True, text=True, timeout=3600, check=False)
     if done.returncode != 0:
@@ -113,8 +114,9 @@ def _output(program: str, *words: object) -> str:
 
 
 def _rate(benchmark: str, address: str, command: str, load: tuple[int, int], requests: int) -> float:
-    return redis_server.figures_in(_output(benchmark, "-u", f"redis://{address}", *COMMANDS[command], "-d", VALUE_BYTES,
-                                           "-c", load[0], "-P", load[1], "-n", requests, "--csv"))["rate"]
+    return redis_server.figures_in(output_of(benchmark, "-u", f"redis://{address}", *COMMANDS[command],
+                                             "-d", VALUE_BYTES, "-c", load[0], "-P", load[1], "-n", requests,
+                                             "--csv"))["rate"]
 
 
 def _timed_rate(benchmark: str, address: str, command: str, load: tuple[int, int], seconds: float) -> float:
@@ -125,48 +127,75 @@ def _timed_rate(benchmark: str, address: str, command: str, load: tuple[int, int
     return _rate(benchmark, address, command, load, max(probe, round(guess * seconds)))
 
 
-def tables(rates: Rates, peers: list[str]) -> str:
-    """Returns one table of rates, and one of the ratios within each round."""
+def table(heads: list[str], rows: dict[str, list[str]]) -> str:
+    return "\n".join([f"| {' | '.join(heads)} |", "|---|" + "---:|" * (len(heads) - 1),
+                      *(f"| {row} | {' | '.join(cells)} |" for row, cells in rows.items())])
+
+
+def ratio(above: list[float], below: list[float]) -> str:
+    """Divides within each round."""
+    return figures.with_range([a / b for a, b in zip(above, below)], 2) if all(below) else "–"
+
+
+def tables(rates: Rates, peers: list[str], second_head: str = "clients") -> str:
+    """Returns one table of rates, and one of ratios."""
     names = ["leader", "follower", *peers]
     pairs = [*(("leader", peer) for peer in peers), ("follower", peers[0])]
-
-    def table(heads: list[str], rows: dict[str, list[str]]) -> str:
-        return "\n".join([f"| command | clients | {' | '.join(heads)} |", "|---|---:|" + "---:|" * len(heads),
-                          *(f"| {row} | {' | '.join(cells)} |" for row, cells in rows.items())])
     absolute = {row: [figures.with_range(found[name]) for name in names] for row, found in rates.items()}
-    ratios = {row: [figures.with_range([a / b for a, b in zip(found[ours], found[theirs])], 2)
-                    for ours, theirs in pairs] for row, found in rates.items()}
-    return f"{table(names, absolute)}\n\n{table([' ÷ '.join(pair) for pair in pairs], ratios)}"
+    ratios = {row: [ratio(found[ours], found[theirs]) for ours, theirs in pairs] for row, found in rates.items()}
+    return "\n\n".join([table(["command", second_head, *names], absolute),
+                        table(["command", second_head, *map(" ÷ ".join, pairs)], ratios)])
+
+
+class Stores:
+    """Quorate and its peers. The end of a `with` stops them."""
+
+    def __init__(self, programs: str, folder: str) -> None:
+        redis = servers.unpacked(os.path.join("build", "redis"), "redis-server", redis_server.PACKAGES)
+        if not redis:
+            raise CompareError("this comparison needs Debian's redis-benchmark")
+        self.benchmark = os.path.join(os.path.dirname(redis), "redis-benchmark")
+        others = (_from_conda_forge("valkey-server", "9.1") or redis, _from_conda_forge("kvrocks", "2.14"))
+        self.peers = {peer.name: peer for peer in (Replicated(folder, program) for program in others if program)}
+        self._quorate = RedisKeyspace(folder, programs)
+
+    def __enter__(self) -> "Stores":
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        for each in (self._quorate, *self.peers.values()):
+            each.stop()
+
+    def start(self, fill: Callable[[str], object]) -> None:
+        self._quorate.start()
+        fill(self._quorate.roles()["leader"])
+        for peer in self.peers.values():
+            peer.start()
+            fill(peer.endpoints[0])
+            peer.wait_for_replicas()
+
+    def in_turn(self, round_number: int) -> Iterator[tuple[str, str]]:
+        """Yields the name and address of each series. Each round begins with another."""
+        series = [*self._quorate.roles().items(), *((name, peer.endpoints[0]) for name, peer in self.peers.items())]
+        turn = round_number % len(series)
+        for name, address in series[turn:] + series[:turn]:
+            yield name, address
+            if name in self.peers:
+                self.peers[name].wait_for_replicas()
+
+    def report(self, rates: Rates, rounds: int, seconds: float, second_head: str) -> str:
+        return "\n".join([*(output_of(peer.program, "--version") for peer in self.peers.values()),
+                          "All keep three copies and fsync before they answer. Only Quorate waits for a replica.",
+                          f"Commands a second in {rounds} rounds of {seconds:g} s; median (lowest–highest)\n",
+                          tables(rates, list(self.peers), second_head)])
 
 
 def compare(programs: str, rounds: int, seconds: float, folder: str) -> str:
-    redis = servers.unpacked(os.path.join("build", "redis"), "redis-server", redis_server.PACKAGES)
-    if not redis:
-        raise CompareError("--redis needs Debian's redis-benchmark")
-    benchmark = os.path.join(os.path.dirname(redis), "redis-benchmark")
-    others = (_from_conda_forge("valkey-server", "9.1") or redis, _from_conda_forge("kvrocks", "2.14"))
-    peers = {peer.name: peer for peer in (Replicated(folder, program) for program in others if program)}
-    quorate = RedisKeyspace(folder, programs)
     rates: Rates = collections.defaultdict(lambda: collections.defaultdict(list))
-    try:
-        quorate.start()
-        _rate(benchmark, quorate.roles()["leader"], "SET", LOADS[-1], 10 * KEYS)
-        for peer in peers.values():
-            peer.start()
-            _rate(benchmark, peer.endpoints[0], "SET", LOADS[-1], 10 * KEYS)
-            peer.wait_for_replicas()
+    with Stores(programs, folder) as stores:
+        stores.start(lambda address: _rate(stores.benchmark, address, "SET", LOADS[-1], 10 * KEYS))
         for number, command, load in itertools.product(range(rounds), COMMANDS, LOADS):
             row = f"{command} | {load[0]}" + (f" × {load[1]}" if load[1] > 1 else "")
-            series = [*quorate.roles().items(), *((name, peer.endpoints[0]) for name, peer in peers.items())]
-            turn = number % len(series)
-            for name, address in series[turn:] + series[:turn]:
-                rates[row][name].append(_timed_rate(benchmark, address, command, load, seconds))
-                if name in peers:
-                    peers[name].wait_for_replicas()
-    finally:
-        for each in (quorate, *peers.values()):
-            each.stop()
-    return "\n".join([*(_output(peer.program, "--version") for peer in peers.values()),
-                      "All keep three copies and fsync before they answer. Only Quorate waits for a replica.",
-                      f"Commands a second in {rounds} rounds of {seconds:g} s; median (lowest–highest)\n",
-                      tables(rates, list(peers))])
+            for name, address in stores.in_turn(number):
+                rates[row][name].append(_timed_rate(stores.benchmark, address, command, load, seconds))
+    return stores.report(rates, rounds, seconds, "clients")

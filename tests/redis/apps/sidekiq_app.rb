@@ -1,0 +1,33 @@
+# Uses two of Sidekiq's queues, a scheduled job, a failure and the statistics. See ../queues_test.py.
+require "sidekiq"
+require "sidekiq/api"
+require "timeout"
+
+class Record
+  include Sidekiq::Job
+
+  def perform(number)
+    raise "this job fails" if number.negative?
+    Sidekiq.redis do |store|
+      store.multi do |together|
+        together.rpush("done:sidekiq", number)
+        together.incr("count:sidekiq")
+      end
+    end
+  end
+end
+
+def done = Sidekiq.redis { |store| store.lrange("done:sidekiq", 0, -1) }.map(&:to_i).uniq.sort
+
+def features
+  Record.perform_async(-1)
+  Record.set(queue: "low").perform_in(1, 0)
+  Record.perform_bulk((1..20).zip)
+  Timeout.timeout(300) do
+    sleep 0.2 until done == [*0..20] && Sidekiq::Stats.new.retry_size == 1 && Sidekiq::ProcessSet.new.count == 1
+  end
+end
+
+def feed = $stdin.each_line { |line| Record.perform_async(line.to_i) }
+
+send(ARGV.first) if $PROGRAM_NAME == __FILE__
