@@ -68,8 +68,8 @@ COMMANDS = {
 TEXTS = {"man": ["man"], "completion": ["completion", "bash"], "help": ["help", "put"]}
 # Tested where what they need is: demo_test.py, data_test.py, everyday_test.py, move_test.py,
 # policy_test.py, repair_test.py, tasks_test.py, cluster_recover_test.py, kvctl_watch_test.py, access_test.py,
-# growth_test.py, console_test.py.
-ELSEWHERE = {"what-if lose", "demo", "shell", "batch", "partition move", "partition recover",
+# growth_test.py, console_test.py, redis_copy_test.py.
+ELSEWHERE = {"redis copy", "what-if lose", "demo", "shell", "batch", "partition move", "partition recover",
              "partition transfer-leader", "node drain", "node remove", "repair run", "repair status",
              "conflicts", "tasks", "cluster recover", "watch", "lock", "whoami", "user create", "user list", "user drop",
              "keyspace purge", "keyspace undrop", "keyspace clone", "restore",
