@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "server/replication/feature_level.h"
+
 namespace quorate {
 
 LocalMember::LocalMember(const Runtime& runtime, const Parts& parts, kv::v1::Node announced,
@@ -32,8 +34,7 @@ internal::v1::NodeRecord LocalMember::Announcement(uint32_t cluster_level) const
   record.set_boot(identity_.boot);
   // Earlier versions do not compare these fields, so they would skip a change that the others
   // apply.
-  constexpr uint32_t kRedisPortLevel = 23;
-  if (cluster_level < kRedisPortLevel) {
+  if (cluster_level < kRedisFrom) {
     record.mutable_node()->clear_resp_address();
     record.mutable_node()->clear_resp_keyspace();
   }

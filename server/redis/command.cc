@@ -10,14 +10,6 @@
 namespace quorate::redis {
 namespace {
 
-// Scripts are judged by the commands that they call.
-bool IsAllowed(const CommandSpec& spec, const Environment& environment) {
-  return spec.access <= environment.access ||
-         (spec.Has(CommandSpec::kAlsoWhenFull) &&
-          environment.access == internal::v1::REDIS_ACCESS_WRITE) ||
-         spec.run == PassToScripts;
-}
-
 std::string_view RefusalOf(const Environment& environment) {
   return environment.refusal.empty() ? "NOPERM this request may not write" : environment.refusal;
 }
@@ -144,6 +136,13 @@ void ForEachKey(
       take(*spec, command.database(), command.arguments(i));
     }
   }
+}
+
+bool IsAllowed(const CommandSpec& spec, const Environment& environment) {
+  return spec.access <= environment.access ||
+         (spec.Has(CommandSpec::kAlsoWhenFull) &&
+          environment.access == internal::v1::REDIS_ACCESS_WRITE) ||
+         spec.run == PassToScripts;
 }
 
 void RunChecked(const CommandSpec& spec, const Call& call) {

@@ -140,7 +140,9 @@ void ForEachKey(
     absl::FunctionRef<void(const CommandSpec& spec, uint32_t database, std::string_view name)>
         take);
 
-// Runs a command that CheckCommand has accepted, if the environment's access allows it.
+// Returns whether the environment's access suffices. Scripts are judged by the commands they call.
+[[nodiscard]] bool IsAllowed(const CommandSpec& spec, const Environment& environment);
+// Runs a command that CheckCommand has accepted, if it is allowed.
 void RunChecked(const CommandSpec& spec, const Call& call);
 // Checks and runs one command of a request, which may be an EXEC. For `cursor`, see Call. Returns
 // ExecuteResponse.next_slot.

@@ -13,8 +13,6 @@ constexpr uint64_t kPositionsPerSlot = kPositions / kRedisSlots;
 
 }  // namespace
 
-uint32_t SlotOfName(std::string_view name) { return RedisSlotOf(name); }
-
 uint32_t SlotOfPosition(uint64_t position) {
   return static_cast<uint32_t>(position / kPositionsPerSlot);
 }
@@ -29,7 +27,7 @@ std::string StoredKey(uint32_t database, std::string_view name) {
 
 std::string StoredKeyInCluster(std::string_view name) {
   std::string key = KeyAtPosition(
-      0, FirstPositionOf(SlotOfName(name)) + (RoutingHash(name) >> (16 + kRedisSlotBits)));
+      0, FirstPositionOf(RedisSlotOf(name)) + (RoutingHash(name) >> (16 + kRedisSlotBits)));
   key += name;
   return key;
 }

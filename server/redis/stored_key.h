@@ -31,8 +31,6 @@ inline constexpr char kSetType = 'e';
 inline constexpr char kSortedSetType = 'z';
 inline constexpr char kStreamType = 'x';
 
-// Returns the slot that Redis Cluster gives a key or a channel.
-[[nodiscard]] uint32_t SlotOfName(std::string_view name);
 // With routing = redis-cluster, the top bits of a position are the slot.
 [[nodiscard]] uint32_t SlotOfPosition(uint64_t position);
 [[nodiscard]] uint64_t FirstPositionOf(uint32_t slot);

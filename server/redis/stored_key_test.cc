@@ -1,5 +1,6 @@
 #include <string>
 
+#include "common/routing_key.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "server/redis/stored_key.h"
@@ -20,9 +21,9 @@ TEST(StoredKeyTest, TheFormatNeverChanges) {
 }
 
 TEST(StoredKeyTest, SlotsAreThoseOfRedisCluster) {
-  EXPECT_EQ(SlotOfName("123456789"), 0x31c3U);
-  EXPECT_EQ(SlotOfName("x{foo}{bar}"), 12182U);
-  EXPECT_EQ(SlotOfName("\xff"), 0x1ef0U);
+  EXPECT_EQ(RedisSlotOf("123456789"), 0x31c3U);
+  EXPECT_EQ(RedisSlotOf("x{foo}{bar}"), 12182U);
+  EXPECT_EQ(RedisSlotOf("\xff"), 0x1ef0U);
   EXPECT_EQ(StoredKeyInCluster("a"), std::string("k\0\xf2\x1f\x9b\x18\xca\xd8", 8) + "a");
 }
 

@@ -92,7 +92,7 @@ class TestRecords final : public Records {
     command.mutable_arguments()->Add(arguments.begin(), arguments.end());
     command.set_database(database);
     ForEachKey(command, [&](const auto& /*spec*/, uint32_t /*database*/, std::string_view name) {
-      command.set_slot(SlotOfName(name));
+      command.set_slot(RedisSlotOf(name));
     });
     return command;
   }

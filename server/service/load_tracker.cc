@@ -9,7 +9,6 @@
 #include "proto/error_detail.h"
 #include "proto/keyspace_load.h"
 #include "server/cluster/state/keyspace_policy.h"
-#include "server/redis/stored_key.h"
 
 namespace quorate {
 namespace {
@@ -54,7 +53,7 @@ void LoadTracker::AddOperation(const kv::v1::Keyspace& keyspace,
   const uint32_t partitions = keyspace.policy().partitions();
   // A Redis client's key comes as its name, not as it is stored.
   const uint32_t partition = IsRedisCluster(keyspace.policy())
-                                 ? PartitionOfSlot(redis::SlotOfName(*key), partitions)
+                                 ? PartitionOfSlot(RedisSlotOf(*key), partitions)
                                  : PartitionOfKey(*key, RoutingRuleOf(keyspace), partitions);
   Count(sample, &(*counts.load.mutable_partitions())[partition]);
   const uint64_t hash = RoutingHash(*key);

@@ -44,19 +44,19 @@ class SuiteTest(served.ServedTest):
         self.run_unit("type/hash", passes_min=70)
 
     def test_unit_list(self):
-        self.run_unit("type/list", passes_min=123)
+        self.run_unit("type/list", passes_min=209)
 
     def test_unit_set(self):
         self.run_unit("type/set", passes_min=95)
 
     def test_unit_zset(self):
-        self.run_unit("type/zset", passes_min=262)
+        self.run_unit("type/zset", passes_min=307)
 
     def test_unit_stream(self):
-        self.run_unit("type/stream", passes_min=52)
+        self.run_unit("type/stream", passes_min=61)
 
     def test_unit_consumer_groups(self):
-        self.run_unit("type/stream-cgroups", passes_min=36)
+        self.run_unit("type/stream-cgroups", passes_min=40)
 
     def test_unit_keyspace(self):
         self.run_unit("keyspace", passes_min=52)
@@ -65,7 +65,7 @@ class SuiteTest(served.ServedTest):
         self.run_unit("expire", passes_min=58)
 
     def test_unit_multi(self):
-        self.run_unit("multi", passes_min=25)
+        self.run_unit("multi", passes_min=26)
 
     def test_unit_pubsub(self):
         self.run_unit("pubsub", passes_min=14)
@@ -74,10 +74,10 @@ class SuiteTest(served.ServedTest):
         self.run_unit("scan", passes_min=16)
 
     def test_unit_protocol(self):
-        self.run_unit("protocol", passes_min=18)
+        self.run_unit("protocol", passes_min=19)
 
     def test_unit_scripting(self):
         # The unit first runs its tests through FUNCTION, which Quorate lacks, under the same names.
         unit = outside.REDIS_SOURCE / "tests/unit/scripting.tcl"
         unit.write_text(unit.read_text().replace("foreach is_eval {0 1}", "foreach is_eval {1}"))
-        self.run_unit("scripting", passes_min=82)
+        self.run_unit("scripting", passes_min=88)

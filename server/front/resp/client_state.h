@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 
 #include "server/entry/services.h"
@@ -23,6 +24,7 @@ struct ClientState {
   uint32_t database = 0;
   bool resp3 = false;
   bool blocked = false;
+  std::optional<bool> all_slots{};  // as set by CLIENT ALL-SLOTS
   // How many it has subscribed to.
   size_t channels = 0;
   size_t patterns = 0;

@@ -13,7 +13,6 @@
 #include "proto/keyspace_settings.h"
 #include "server/front/resp/session_call.h"
 #include "server/front/resp/topology.h"
-#include "server/redis/stored_key.h"
 
 namespace quorate::resp {
 namespace {
@@ -135,7 +134,7 @@ void ClusterMyId(const SessionCall& call) {
 }
 
 void ClusterKeySlot(const SessionCall& call) {
-  call.reply().Integer(redis::SlotOfName(call.arguments[2]));
+  call.reply().Integer(RedisSlotOf(call.arguments[2]));
 }
 
 absl::Status CheckIsCluster(const SessionCall& call) {

@@ -242,6 +242,15 @@ absl::Status ClientUnblock(const SessionCall& call) {
   return absl::OkStatus();
 }
 
+absl::Status ClientAllSlots(const SessionCall& call) {
+  const bool is_on = redis::IsKeyword(call.arguments[2], "on");
+  if (!is_on && !redis::IsKeyword(call.arguments[2], "off")) {
+    return redis::SyntaxError();
+  }
+  call.client.all_slots = is_on;
+  return absl::OkStatus();
+}
+
 absl::Status ClientId(const SessionCall& call) {
   call.reply().Integer(static_cast<int64_t>(call.client.id));
   return absl::OkStatus();
@@ -274,6 +283,7 @@ absl::Status ClientSetInfo(const SessionCall& call) {
 std::span<const SessionCommand> ConnectionCommands() {
   static constexpr auto kRows = std::to_array<SessionCommand>({
       {"auth", "", -2, Auth, kOkReply},
+      {"client", "all-slots", 3, ClientAllSlots, kOkReply},
       {"client", "getname", 2, ClientGetName},
       {"client", "id", 2, ClientId},
       {"client", "info", 2, ClientInfo},

@@ -100,6 +100,20 @@ TEST_F(PipelineTest, NoPopIsRetriedForAClientThatHasLeft) {
   EXPECT_TRUE(session->finished());
 }
 
+TEST_F(PipelineTest, ABlockedClientHearsOfAnOutageOnlyAtItsTimeout) {
+  Tell("blpop l 30\n");
+  Respond(0, Blocks(30'000));
+  const auto fail = [this] {
+    time.RunFor(std::chrono::seconds(8));
+    return Respond(requests.size() - 1,
+                   MakeError(kv::v1::REASON_NO_LEADER, kv::v1::OUTCOME_NOT_DONE, "no"));
+  };
+  for (int i = 0; i < 3; ++i) {
+    ASSERT_EQ(fail(), "");
+  }
+  EXPECT_THAT(fail(), testing::StartsWith("-TRYAGAIN"));
+}
+
 TEST_F(PipelineTest, ACommandThatHasBegunGoesOnAlone) {
   Tell("ltrim l 500000 -1\nrpush l x\n");
   Response step;

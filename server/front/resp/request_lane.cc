@@ -120,6 +120,11 @@ void RequestLane::OnExecuted(const ExecuteRequest& request,
   const absl::Status& error = response.status();
   const bool reads = request.access() == REDIS_ACCESS_READ;
   const bool half_done = !request.cursor().empty() && !is_blocked();
+  // An idle worker waits out an outage, since some exit on any error.
+  if (!response.ok() && is_blocked() && blocked_->LastReply().empty() &&
+      !requester_.MayRetry(error)) {
+    requester_.StartTimeout();
+  }
   if (response.ok()) {
     TakeResponse(request, *response);
   } else if (!reads && OutcomeOf(error) != kv::v1::OUTCOME_NOT_DONE) {
@@ -178,8 +183,8 @@ void RequestLane::TakeResponse(const ExecuteRequest& request, const ExecuteRespo
   if (response.next_slot() != 0) {
     request_.mutable_commands(0)->set_slot(response.next_slot());
   } else if (response.has_blocks_ms()) {
-    parts_.loop->PostAt(blocked_->Wait(response.blocks_ms()),
-                        requester_.Remote([this] { parts_.listener->OnProgress(); }));
+    requester_.PostAt(blocked_->Wait(response.blocks_ms()),
+                      [this] { parts_.listener->OnProgress(); });
   }
 }
 

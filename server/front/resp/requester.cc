@@ -90,14 +90,19 @@ bool Requester::MayRetry(const absl::Status& error) const {
 
 void Requester::RetryLater(const absl::Status& error, Task retry) {
   retry_ = std::move(retry);
-  loop_->PostAt(port_->clock().Now() + std::min(PauseAfter(error), kRetryPauseMax),
-                [this, mailbox = mailbox_] {
-                  if (mailbox->open) {
-                    ++retries_;
-                    stopped_in_pause_ = stopped_;
-                    std::exchange(retry_, nullptr)();
-                  }
-                });
+  PostAt(port_->clock().Now() + std::min(PauseAfter(error), kRetryPauseMax), [this] {
+    ++retries_;
+    stopped_in_pause_ = stopped_;
+    std::exchange(retry_, nullptr)();
+  });
+}
+
+void Requester::PostAt(MonotonicTime time, Task task) const {
+  loop_->PostAt(time, [mailbox = mailbox_, task = std::move(task)]() mutable {
+    if (mailbox->open) {
+      task();
+    }
+  });
 }
 
 std::function<void()> Requester::Remote(std::function<void()> task) const {

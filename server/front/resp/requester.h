@@ -51,9 +51,8 @@ class Requester {
 
   // Returns a function with which any thread can post `task`, even once the requester is gone.
   [[nodiscard]] std::function<void()> Remote(std::function<void()> task) const;
-  void PostAfter(Duration pause, std::function<void()> task) const {
-    loop_->PostAt(port_->clock().Now() + pause, Remote(std::move(task)));
-  }
+  // Runs `task` on the loop, unless the requester is gone by then.
+  void PostAt(MonotonicTime time, Task task) const;
 
  private:
   // The way back to the session, which the service may outlive.

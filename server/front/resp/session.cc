@@ -258,7 +258,7 @@ bool Session::Take(Command& command) {
   // Some libraries publish before a SUBSCRIBE on their other connection is confirmed.
   if (spec.Has(CommandSpec::kPublishes) && port_->hub().IsStarting(client_.keyspace)) {
     if (!std::exchange(is_paused_, true)) {
-      requester_.PostAfter(std::chrono::milliseconds(2), [this] {
+      requester_.PostAt(port_->clock().Now() + std::chrono::milliseconds(2), [this] {
         is_paused_ = false;
         OnProgress();
       });

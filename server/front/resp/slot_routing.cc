@@ -37,7 +37,7 @@ SlotRoute SplitByKey(std::string_view name, const RedisCommand& command) {
     RedisCommand& part = route.parts.emplace_back();
     part.add_arguments(command.arguments(0));
     part.add_arguments(command.arguments(i));
-    part.set_slot(redis::SlotOfName(command.arguments(i)));
+    part.set_slot(RedisSlotOf(command.arguments(i)));
   }
   return route;
 }
@@ -84,7 +84,10 @@ SlotRoute WalkOwnSlots(const Port& port, const ClusterView& view, const kv::v1::
 
 SlotRoute RouteBySlot(const Port& port, const ClientState& client, const redis::CommandSpec& spec,
                       std::optional<uint32_t> watched_slot, RedisCommand* command) {
-  const auto view = port.options().redirects ? port.options().view() : nullptr;
+  const bool is_summed = spec.name == "keys" || spec.name == "dbsize";
+  const bool own_slots_only =
+      is_summed && client.all_slots ? !*client.all_slots : port.options().redirects;
+  const auto view = own_slots_only ? port.options().view() : nullptr;
   const kv::v1::Keyspace* const redirected =
       view != nullptr && port.Allows(view.get(), client, kv::v1::RIGHT_READ)
           ? view->keyspace(client.keyspace)
@@ -95,15 +98,14 @@ SlotRoute RouteBySlot(const Port& port, const ClientState& client, const redis::
       return {.reply = fmt::format("-ERR in a cluster, the arguments of '{}' may have {} bytes\r\n",
                                    spec.name, kSmallBufferBytes)};
     }
-    return redirected != nullptr && (spec.name == "keys" || spec.name == "dbsize")
-               ? WalkOwnSlots(port, *view, *redirected, *command)
-               : WalkAllSlots(port, spec.name, *command);
+    return redirected != nullptr && is_summed ? WalkOwnSlots(port, *view, *redirected, *command)
+                                              : WalkAllSlots(port, spec.name, *command);
   }
   std::optional<uint32_t> slot = watched_slot;
   bool spans_slots = false;
   redis::ForEachKey(*command,
                     [&](const auto& /*spec*/, uint32_t /*database*/, std::string_view key) {
-                      const uint32_t own = redis::SlotOfName(key);
+                      const uint32_t own = RedisSlotOf(key);
                       spans_slots |= slot.value_or(own) != own;
                       slot = own;
                     });
@@ -111,7 +113,7 @@ SlotRoute RouteBySlot(const Port& port, const ClientState& client, const redis::
     return SplitByKey(spec.name, *command);
   }
   const bool publishes = spec.Has(redis::CommandSpec::kPublishes);
-  command->set_slot(slot.value_or(publishes ? redis::SlotOfName(command->arguments(1)) : 0));
+  command->set_slot(slot.value_or(publishes ? RedisSlotOf(command->arguments(1)) : 0));
   const kv::v1::Node* const master =
       slot && redirected != nullptr
           ? RedirectOf(port, *view, *redirected,

@@ -10,6 +10,7 @@
 #include "server/cluster/state/test_access.h"
 #include "server/front/resp/sentinel_commands.h"
 #include "server/front/resp/session_commands.h"
+#include "server/front/resp/slot_routing.h"
 #include "server/front/resp/test_session.h"
 
 namespace quorate::resp {
@@ -102,6 +103,26 @@ TEST_F(TopologyTest, OnlyAKnownLeaderIsTheTargetOfARedirect) {
   EXPECT_EQ(Masters(RedirectOf), "0030");
   NodeAt(3).clear_resp_address();
   EXPECT_EQ(Masters(RedirectOf), "0000");
+}
+
+TEST_F(TopologyTest, AClientThatAddsUpTheMastersCanCountEachSlotOnce) {
+  const auto slots_of = [this](const std::vector<std::string>& words) {
+    auto command = redis::TestRecords::Message(words);
+    const SlotRoute route =
+        RouteBySlot(port_, client_, *redis::FindCommand(words[0]), {}, &command);
+    std::string slots;
+    for (const auto& part : route.parts) {
+      slots += fmt::format("{}-{} ", part.slot(), part.slots_end());
+    }
+    return slots;
+  };
+  EXPECT_EQ(slots_of({"dbsize"}), "0-16384 ");
+  EXPECT_EQ(Ask({"client", "all-slots", "off"}), "+OK ");
+  EXPECT_EQ(slots_of({"dbsize"}), "0-4096 12288-16384 ");
+  EXPECT_EQ(slots_of({"keys", "*"}), "0-4096 12288-16384 ");
+  EXPECT_EQ(slots_of({"scan", "0"}), "0-16384 ");
+  Ask({"client", "all-slots", "on"});
+  EXPECT_EQ(slots_of({"keys", "*"}), "0-16384 ");
 }
 
 TEST_F(TopologyTest, NoClientIsSentIntoAnotherKeyspace) {

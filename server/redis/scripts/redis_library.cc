@@ -104,9 +104,7 @@ void SelectInScript(ScriptRun& run, std::string_view text, ReplyWriter& reply) {
 void RunCounted(ScriptRun& run, const CommandSpec& spec, Arguments arguments, ReplyWriter& reply) {
   Environment environment = *run.environment;
   Records& records = *environment.records;
-  if (spec.access <= environment.access ||
-      (spec.Has(CommandSpec::kAlsoWhenFull) &&
-       environment.access == internal::v1::REDIS_ACCESS_WRITE)) {
+  if (IsAllowed(spec, environment)) {
     run.has_written |= spec.access != internal::v1::REDIS_ACCESS_READ;
   } else if (run.has_written) {
     // Scripts count on not being cut off here: one may have taken a job that it now puts elsewhere.

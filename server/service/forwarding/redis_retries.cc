@@ -56,9 +56,14 @@ class RedisRetries::Call : public std::enable_shared_from_this<Call> {
     return held_request_ != nullptr ? *held_request_ : own_request_;
   }
 
-  [[nodiscard]] GroupId FindGroup() const {
-    const auto found = owner_->context_->Find(request().header().keyspace(), KeyToRoute(request()));
-    return found ? found->group() : GroupId();
+  // This only chooses the time for the id, which the leader corrects. So it may miss a cutover.
+  [[nodiscard]] GroupId FindGroup() {
+    if (group_.IsZero()) {
+      const auto found =
+          owner_->context_->Find(request().header().keyspace(), KeyToRoute(request()));
+      group_ = found ? found->group() : GroupId();
+    }
+    return group_;
   }
 
   void Forward(absl::Status refusal) {
@@ -135,6 +140,7 @@ class RedisRetries::Call : public std::enable_shared_from_this<Call> {
   std::shared_ptr<const ExecuteRequest> held_request_;
   ExecuteRequest own_request_;
   Reply<ExecuteResponse> reply_;
+  GroupId group_;
   int retries_ = 0;
 };
 
