@@ -1,6 +1,6 @@
 #include <string>
 
-#include "common/routing_key.h"
+#include "common/redis_slot.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "server/redis/stored_key.h"

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "common/random.h"
+#include "common/redis_slot.h"
 #include "common/routing_key.h"
 #include "server/redis/command.h"
 #include "server/redis/records.h"

@@ -5,6 +5,7 @@
 #include <string>
 #include <utility>
 
+#include "common/redis_slot.h"
 #include "common/routing_key.h"
 #include "proto/error_detail.h"
 #include "proto/keyspace_load.h"

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "common/address.h"
+#include "common/redis_slot.h"
 #include "common/routing_key.h"
 #include "internal/v1/caller.pb.h"
 #include "proto/keyspace_settings.h"

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include "common/random.h"
+#include "common/redis_slot.h"
 #include "common/routing_key.h"
 #include "server/front/resp/topology.h"
 #include "server/redis/scan_options.h"
