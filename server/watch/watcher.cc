@@ -235,9 +235,7 @@ void Watcher::FollowLeaders() {
     Lane& lane = lanes_[i];
     const NodeId leader = lane.asked.IsZero() ? lane.leader : context_.leader_of(lane.group);
     if (std::exchange(lane.leader, leader) != leader && !leader.IsZero()) {
-      context_.client->Forget(lane.call);
-      ClosePoll(&lane);
-      QueueAfterFailure(i);
+      AskAgain(i);
     }
   }
 }
@@ -275,11 +273,15 @@ void Watcher::LeaveMovedReplicas() {
     };
     if (!lanes_[i].asked.IsZero() && std::ranges::none_of(placement.replicas(), is_asked) &&
         std::ranges::none_of(placement.coming(), is_asked)) {
-      context_.client->Forget(lanes_[i].call);
-      ClosePoll(&lanes_[i]);
-      QueueAfterFailure(i);
+      AskAgain(i);
     }
   }
+}
+
+void Watcher::AskAgain(size_t lane) {
+  context_.client->Forget(lanes_[lane].call);
+  ClosePoll(&lanes_[lane]);
+  QueueAfterFailure(lane);
 }
 
 void Watcher::QueueAfterFailure(size_t lane) {
@@ -354,6 +356,8 @@ void Watcher::Tick(MonotonicTime now) {
       stalled_ += timed_out && !std::exchange(lane.stalled, true) ? 1 : 0;
       context_.client->Forget(lane.call);
       OnAnswer(i, EndedAs(ChangesResponse::RESULT_NOT_SERVED, "no answer"));
+    } else if (!lane.detour_works && context_.has_new_detour(lane.asked)) {
+      AskAgain(i);  // perhaps more than once, since the other node may notice the cut later
     }
   }
   for (const size_t lane : std::exchange(paused_, {})) {
@@ -374,6 +378,8 @@ bool Watcher::IsLagging(MonotonicTime now) const {
 void Watcher::OnAnswer(size_t lane, ChangesResponse answer) {
   Lane& own = lanes_[lane];
   const NodeId node = ClosePoll(&own);
+  own.detour_works =
+      answer.result() == ChangesResponse::RESULT_SERVED && context_.has_new_detour(node);
   if (answer.result() == ChangesResponse::RESULT_SERVED) {
     own.choice.Served(node);
     stalled_ -= std::exchange(own.stalled, false) ? 1 : 0;

@@ -37,6 +37,8 @@ struct WatcherContext {
   Counter* resets;
   std::atomic<size_t>* weight;                 // of all watchers
   std::function<NodeId(GroupId)> leader_of{};  // zero: unknown
+  // Returns whether a detour to the node has just begun, so that messages may have been lost.
+  std::function<bool(NodeId)> has_new_detour = [](NodeId) { return false; };
 };
 
 // Serves one client's watch: polls its partitions and merges their responses into one stream.
@@ -82,6 +84,7 @@ class Watcher : public std::enable_shared_from_this<Watcher> {
     size_t needed_bytes = 0;
     bool paging = false;  // it is listing its current state
     bool stalled = false;
+    bool detour_works = false;  // the last answer came while a detour was new
   };
 
   // Makes a lane for each cursor, and queues it accordingly.
@@ -100,6 +103,8 @@ class Watcher : public std::enable_shared_from_this<Watcher> {
   void FollowLeaders();
   void AwaitTurn(NodeId node);
   void LeaveMovedReplicas();
+  // Gives up the open poll, without counting that against its replica.
+  void AskAgain(size_t lane);
   void EndRound(size_t lane);
   void OnAnswer(size_t lane, internal::v1::ChangesResponse answer);
   void Take(size_t lane, internal::v1::ChangesResponse answer);

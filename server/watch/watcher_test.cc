@@ -93,6 +93,7 @@ class WatcherTest : public ::testing::Test, public ChangeClient {
   Counter events_;
   Counter resets_;
   NodeId leader_;
+  bool new_detour_ = false;
   std::atomic<size_t> weight_{0};
   const WatcherContext context_{.clock = &time_,
                                 .loop = GatedLoop(&loop_),
@@ -104,7 +105,8 @@ class WatcherTest : public ::testing::Test, public ChangeClient {
                                 .events = &events_,
                                 .resets = &resets_,
                                 .weight = &weight_,
-                                .leader_of = [this](GroupId) { return leader_; }};
+                                .leader_of = [this](GroupId) { return leader_; },
+                                .has_new_detour = [this](NodeId) { return new_detour_; }};
   uint64_t asked_ = 0;
   std::map<uint64_t, std::pair<ChangesRequest, Done>> polls_;
   std::optional<absl::StatusOr<kv::v1::WatchResponse>> message_;
@@ -199,6 +201,24 @@ TEST_F(WatcherTest, APollOverABusyLinkIsWaitedFor) {
     }
   }
   EXPECT_EQ(asked_, kPartitions);
+}
+
+TEST_F(WatcherTest, APollIsRepeatedOverANewDetourUntilOneIsAnswered) {
+  const auto watcher = Open(/*from_now=*/true);
+  Next(*watcher);
+  const auto repeated = [&] {
+    const uint64_t before = asked_;
+    time_.RunFor(2 * kWatchTick);
+    watcher->Tick(time_.Now());
+    time_.RunDue();
+    return asked_ - before;
+  };
+  EXPECT_EQ(repeated(), 0u);
+  new_detour_ = true;
+  EXPECT_EQ(repeated(), kPartitions);
+  Answer();
+  EXPECT_EQ(repeated(), kPartitions - 1);
+  EXPECT_EQ(polls_.size(), kPartitions);
 }
 
 TEST_F(WatcherTest, WhatFoundNoRoomIsFetchedAgainOnlyWhenThereIsSome) {

@@ -52,6 +52,11 @@ Watches::Watches(const Runtime& runtime, const Parts& parts, const WatchLimits& 
                    [host = parts.host, remote = parts.leader_of](GroupId group) {
                      const NodeId leader = host->LeaderOf(group);
                      return leader.IsZero() && remote ? remote(group) : leader;
+                   },
+               .has_new_detour =
+                   [routes = parts.messenger->routes()](NodeId node) {
+                     return routes != nullptr && !routes->RelayTo(node).IsZero() &&
+                            routes->LastingRelayTo(node).IsZero();
                    }},
       memory_metric_(runtime.metrics->AddCollector(
           {.name = "quorate_watch_memory_bytes",

@@ -260,5 +260,20 @@ TEST_F(RedisNodesTest, BlockedClientsAndSubscribersOutlastAnElection) {
   EXPECT_EQ(AwaitReply(subscriber), "*3|message|news|hello");
 }
 
+TEST_F(RedisNodesTest, MessagesSoonGetAroundACutLink) {
+  FoundRedis();
+  const Connection publisher = Connect(Leader().machine);
+  const Connection subscriber = Connect(Follower());
+  EXPECT_EQ(Call(subscriber, "SUBSCRIBE news"), "*3|subscribe|news|:1");
+  const std::string leader = SimCluster::AddressOf(Leader().machine);
+  const std::string follower = SimCluster::AddressOf(Follower());
+  network_.Cut(leader, follower);
+  network_.Cut(follower, leader);
+  const MonotonicTime cut = scheduler_.Now();
+  EXPECT_EQ(Call(publisher, "PUBLISH news hello"), ":0");
+  EXPECT_EQ(AwaitReply(subscriber), "*3|message|news|hello");
+  EXPECT_LT((scheduler_.Now() - cut) / std::chrono::milliseconds(1), 3000);
+}
+
 }  // namespace
 }  // namespace quorate::sim
