@@ -106,6 +106,7 @@ class GrpcPeerTransportImpl final : public GrpcPeerTransport {
   static PeerSendStream::Queue QueueOf(const Connections& connections);
   void AddCollectors();
   std::shared_ptr<PeerSendStream> StreamTo(PeerConnection connection, const std::string& address);
+  void DropIfStuck(PeerConnection connection, const std::string& address);
   void CloseUnusedStreams(MonotonicTime now) ABSL_EXCLUSIVE_LOCKS_REQUIRED(streams_mutex_);
 
   const GrpcPeerTransportOptions options_;
@@ -264,10 +265,27 @@ void GrpcPeerTransportImpl::KeepConnected(const std::string& address, const std:
   }
   const PeerSendStream::ControlState control_state = control->TakeControlState();
   for (const PeerConnection connection : {PeerConnection::kMain, PeerConnection::kBulk}) {
+    DropIfStuck(connection, address);
     if (const auto stream = StreamTo(connection, address)) {
       stream->Follow(control_state);
       stream->Send(marker);
     }
+  }
+}
+
+// gRPC ends a cancelled call only once the socket has taken its last write. After a cut, TCP may
+// not try that again until half a minute after the link is back. So a new stream takes over, and
+// the old one ends by itself.
+void GrpcPeerTransportImpl::DropIfStuck(PeerConnection connection, const std::string& address) {
+  MutexLock lock(&streams_mutex_);
+  const auto found = streams_.find(address);
+  if (found == streams_.end()) {
+    return;
+  }
+  std::shared_ptr<PeerSendStream>& stream = found->second[static_cast<size_t>(connection)];
+  const PeerSendStream::Queue queue = stream == nullptr ? PeerSendStream::Queue() : stream->queue();
+  if (queue.broken && queue.writing_since) {
+    std::exchange(stream, nullptr)->Close();
   }
 }
 

@@ -5,8 +5,12 @@
 #include <gmock/gmock.h>
 #include <grpcpp/grpcpp.h>
 #include <gtest/gtest.h>
+#include <linux/filter.h>
+#include <netinet/in.h>
 #include <sys/socket.h>
+#include <unistd.h>
 
+#include <algorithm>
 #include <atomic>
 #include <chrono>
 #include <functional>
@@ -180,6 +184,52 @@ TEST(PeerTransportTest, AHeartbeatPassesTheDataThatWaits) {
   EXPECT_TRUE(b.WaitFor([&](const auto&) { return data_before_last >= 0; }));
   EXPECT_LT(data_before_last, 100);
   b->SetReceiver(nullptr);
+}
+
+// Makes this process's open connections to `port` lose all packets that come back, as behind a cut
+// link. Returns copies of their descriptors.
+std::vector<int> CutConnectionsTo(int port) {
+  std::vector<int> cut;
+  for (int descriptor = 0; descriptor < 1024; ++descriptor) {
+    sockaddr_in6 peer{};  // IPv4 has its port in the same place
+    socklen_t size = sizeof(peer);
+    if (getpeername(descriptor, reinterpret_cast<sockaddr*>(&peer), &size) == 0 &&
+        peer.sin6_family != AF_UNIX && ntohs(peer.sin6_port) == port) {
+      cut.push_back(descriptor);
+    }
+  }
+  sock_filter drop = BPF_STMT(BPF_RET, 0);
+  const sock_fprog filter{.len = 1, .filter = &drop};
+  const int buffer_bytes = 4096;
+  for (int& descriptor : cut) {
+    descriptor = dup(descriptor);
+    EXPECT_EQ(setsockopt(descriptor, SOL_SOCKET, SO_ATTACH_FILTER, &filter, sizeof(filter)), 0);
+    EXPECT_EQ(setsockopt(descriptor, SOL_SOCKET, SO_SNDBUF, &buffer_bytes, sizeof(int)), 0);
+  }
+  return cut;
+}
+
+TEST(PeerTransportTest, AWriteThatIsStuckInACutConnectionHoldsUpNoLaterOne) {
+  End a;
+  End b;
+  const auto arrives = [&](const std::string& text) {
+    const auto send = [&](const auto& received) {
+      a->SendOn(PeerConnection::kControl, b.address(), "heartbeat");
+      a->KeepConnected(b.address(), "marker");
+      a->Send(b.address(), text);
+      return std::ranges::count(received, text) > 0 &&
+             std::ranges::count(received, "heartbeat") > 1;
+    };
+    return b.WaitFor(send, seconds(45));  // the connection itself times out after a minute
+  };
+  ASSERT_TRUE(arrives("before"));
+  const std::vector<int> cut = CutConnectionsTo(b->port());
+  a->Send(b.address(), std::string(size_t{1} << 20, 'x'));
+  EXPECT_TRUE(arrives("after"));
+  for (const int descriptor : cut) {
+    shutdown(descriptor, SHUT_RDWR);
+    close(descriptor);
+  }
 }
 
 TEST(PeerTransportTest, AConnectionThatReachesAnotherNodeIsGivenUp) {
