@@ -37,7 +37,7 @@ class AdmissionWindow {
  public:
   // A keyspace has an account for each kind. Bulk work has a share of its own, which shrinks
   // sooner.
-  enum class Kind : uint8_t { kSmall, kLock, kPipeline, kBulk };
+  enum class Kind : uint8_t { kSmall, kLock, kPipeline, kBlocked, kBulk };
 
   struct Request {
     std::string_view keyspace{};
@@ -114,7 +114,7 @@ class AdmissionWindow {
     int64_t finished = 0;
   };
   // A keyspace's accounts, by kind and origin; null until they are used.
-  using Accounts = std::array<std::shared_ptr<Account>, 8>;
+  using Accounts = std::array<std::shared_ptr<Account>, 10>;
   using Decided = std::vector<std::pair<Callback<Slot>, absl::StatusOr<Slot>>>;
 
   const std::shared_ptr<Account>& AccountOf(const Request& request)

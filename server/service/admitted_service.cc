@@ -41,6 +41,9 @@ AdmissionWindow::Request DescribeWork(const CallContext& call, const Request& re
     work.cost += kCommandCost * static_cast<size_t>(request.commands_size());
     if (IsDeepPipeline(request)) {
       work.kind = AdmissionWindow::Kind::kPipeline;
+    } else if (request.has_waiter() && !request.cursor().empty()) {
+      // The tries of many idle workers must not use up the share of those that have work.
+      work.kind = AdmissionWindow::Kind::kBlocked;
     }
   } else if constexpr (OperationAmong<Request, kv::v1::TouchRequest, kv::v1::DeleteRequest>) {
     // Locks are renewed and released like this.

@@ -17,7 +17,7 @@ struct SilentService final : KeyValueService {
   int requests = 0;
 };
 
-TEST(AdmittedServiceTest, ASingleRedisCommandPassesWaitingPipelines) {
+TEST(AdmittedServiceTest, ASingleRedisCommandPassesWaitingPipelinesAndBlockedClients) {
   ManualScheduler time;
   ManualLoop loop(&time);
   AdmissionWindow window({.clock = &time, .workers = {&loop}, .boot_id = ""});
@@ -30,9 +30,11 @@ TEST(AdmittedServiceTest, ASingleRedisCommandPassesWaitingPipelines) {
   context.view = &view;
   SilentService inner;
   AdmittedService service(&context, &window, &inner, /*forwarded=*/false);
-  const auto is_admitted = [&](int commands) {
+  const auto is_admitted = [&](int commands, const char* cursor = "") {
     internal::v1::ExecuteRequest request;
     request.mutable_header()->set_keyspace("redis");
+    request.mutable_waiter()->set_id(1);
+    request.set_cursor(cursor);
     while (request.commands_size() < commands) {
       request.add_commands();
     }
@@ -43,6 +45,10 @@ TEST(AdmittedServiceTest, ASingleRedisCommandPassesWaitingPipelines) {
     is_admitted(100);
   }
   EXPECT_FALSE(is_admitted(100));
+  for (int i = 0; i < 3000; ++i) {
+    is_admitted(1, "blocked");
+  }
+  EXPECT_FALSE(is_admitted(1, "blocked"));
   EXPECT_TRUE(is_admitted(1));
 }
 
