@@ -42,8 +42,13 @@ std::string NodesCell(const client::ClusterTask& task) {
   return fmt::format("{}>{}", fmt::join(task.from_nodes, ","), fmt::join(task.to_nodes, ","));
 }
 
+// A copy is measured against the size on disk, which omits what is still in memory.
+bool IsPastEstimate(const client::ClusterTask& task) {
+  return task.kind == client::ClusterTaskKind::kCopy && task.left == 0;
+}
+
 std::string LeftCell(const client::ClusterTask& task) {
-  if (task.unit.empty()) {
+  if (task.unit.empty() || IsPastEstimate(task)) {
     return "-";
   }
   if (task.unit == "bytes") {
@@ -54,7 +59,9 @@ std::string LeftCell(const client::ClusterTask& task) {
 
 std::string ShareCell(const client::ClusterTask& task) {
   const uint64_t whole = task.done + task.left;
-  return task.unit.empty() || whole == 0 ? "-" : fmt::format("{} %", task.done * 100 / whole);
+  return task.unit.empty() || whole == 0 || IsPastEstimate(task)
+             ? "-"
+             : fmt::format("{} %", task.done * 100 / whole);
 }
 
 // Returns "" if there is no estimate.
@@ -134,6 +141,9 @@ std::string AbsenceText(const client::ClusterTask& task) {
 }
 
 std::string TaskProgress(const client::ClusterTask& task) {
+  if (IsPastEstimate(task)) {
+    return fmt::format("{}: {} copied", TaskName(task), BytesText(task.done));
+  }
   return fmt::format("{}: {} left{}{}", TaskName(task), LeftCell(task),
                      task.time_left ? ", about " : "", TimeLeftText(task));
 }

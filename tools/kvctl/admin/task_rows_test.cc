@@ -68,5 +68,14 @@ TEST(TaskRowsTest, RepairsAreSummedUpAndStuckWhereAnOwnerIsSilent) {
   EXPECT_THAT(alone.waits_for, HasSubstr("node 2"));
 }
 
+TEST(TaskRowsTest, ACopyPastItsEstimateDoesNotClaimToBeDone) {
+  client::ClusterTask copy{
+      .kind = client::ClusterTaskKind::kCopy, .keyspace = "k", .done = 700, .unit = "bytes"};
+  EXPECT_EQ(TaskProgress(copy), "copy k: 700 B copied");
+  EXPECT_EQ(TasksText({RowOf(copy)}, /*colour=*/false).find_first_of("%B"), std::string::npos);
+  copy.left = 300;
+  EXPECT_EQ(TaskProgress(copy), "copy k: 300 B left");
+}
+
 }  // namespace
 }  // namespace quorate::kvctl
