@@ -24,6 +24,8 @@ constexpr Backoff kRedisRetryPause{.first = std::chrono::microseconds(500),
 // request then has the time 0, which only asks for the leader's.
 constexpr Duration kLeaderTimeAgeMax = std::chrono::milliseconds(500);
 constexpr size_t kLeaderTimesMax = 16384;
+// A blocking command of unknown outcome gets this many more timeouts, which makes about a minute.
+constexpr int kBlockingExtensionsMax = 11;
 
 }  // namespace
 
@@ -120,12 +122,21 @@ class RedisRetries::Call : public std::enable_shared_from_this<Call> {
     const ForwardingContext::Parts& parts = owner_->context_->parts();
     const MonotonicTime when = parts.clock->Now() + kRedisRetryPause.Delay(retries_++);
     // An attempt that begins at the last moment would only turn "not done" into "unknown".
-    if (when + kRedisRetryPause.max >= call_.deadline || !parts.view->ForRouting().ok() ||
-        (call_.given_up && call_.given_up->load())) {
+    if ((when + kRedisRetryPause.max >= call_.deadline && !ExtendDeadline(when)) ||
+        !parts.view->ForRouting().ok() || (call_.given_up && call_.given_up->load())) {
       Fail(error);
     } else {
       parts.control->PostAt(when, [self = shared_from_this()] { self->Attempt(); });
     }
+  }
+
+  // Giving up on a pop could lose its element, and a client that blocks is prepared to wait.
+  [[nodiscard]] bool ExtendDeadline(MonotonicTime from) {
+    if (!request().retry() || !request().has_waiter() || ++extensions_ > kBlockingExtensionsMax) {
+      return false;
+    }
+    call_.deadline = from + kTimeoutDefault;
+    return true;
   }
 
   // Rule 8: that the last attempt was not done says nothing of the earlier ones.
@@ -142,6 +153,7 @@ class RedisRetries::Call : public std::enable_shared_from_this<Call> {
   Reply<ExecuteResponse> reply_;
   GroupId group_;
   int retries_ = 0;
+  int extensions_ = 0;
 };
 
 RedisRetries::RedisRetries(KeyValueService* here, ForwardingContext* context, uint64_t nonce)

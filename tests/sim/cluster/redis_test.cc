@@ -260,15 +260,34 @@ TEST_F(RedisNodesTest, BlockedClientsAndSubscribersOutlastAnElection) {
   EXPECT_EQ(AwaitReply(subscriber), "*3|message|news|hello");
 }
 
+TEST_F(RedisNodesTest, APopWhoseNodeIsCutOffKeepsItsElement) {
+  FoundRedis();
+  const Connection consumer = Connect(Follower());
+  const Connection other = Connect(Leader().machine);
+  int interrupted = 0;
+  // The cut meets each step of the request.
+  for (int round = 1; round <= 12 && interrupted < 2; ++round) {
+    ASSERT_EQ(Call(consumer, "RPUSH jobs x"), ":1");
+    consumer->Send("BRPOP jobs 1\r\n");
+    scheduler_.RunFor(round * std::chrono::microseconds(500));
+    for (uint32_t machine = 1; machine <= 3; ++machine) {
+      network_.CutBothWays(SimCluster::AddressOf(Follower()), SimCluster::AddressOf(machine));
+    }
+    scheduler_.RunFor(20 * kSecond);
+    interrupted += consumer->input.empty() && Call(other, "LLEN jobs") == ":0" ? 1 : 0;
+    network_.HealAll();
+    scheduler_.RunFor(10 * kSecond);
+    ASSERT_EQ(AwaitReply(consumer), "*2|jobs|x");
+  }
+  EXPECT_GT(interrupted, 0);
+}
+
 TEST_F(RedisNodesTest, MessagesSoonGetAroundACutLink) {
   FoundRedis();
   const Connection publisher = Connect(Leader().machine);
   const Connection subscriber = Connect(Follower());
   EXPECT_EQ(Call(subscriber, "SUBSCRIBE news"), "*3|subscribe|news|:1");
-  const std::string leader = SimCluster::AddressOf(Leader().machine);
-  const std::string follower = SimCluster::AddressOf(Follower());
-  network_.Cut(leader, follower);
-  network_.Cut(follower, leader);
+  network_.CutBothWays(SimCluster::AddressOf(Leader().machine), SimCluster::AddressOf(Follower()));
   const MonotonicTime cut = scheduler_.Now();
   EXPECT_EQ(Call(publisher, "PUBLISH news hello"), ":0");
   EXPECT_EQ(AwaitReply(subscriber), "*3|message|news|hello");
