@@ -9,6 +9,7 @@ import socket
 import socketserver
 import subprocess
 import threading
+import time
 from collections.abc import Callable
 from typing import Any
 
@@ -20,6 +21,7 @@ from cluster import DONE, PATIENCE_S, REFUSED, UNKNOWN, wait_until
 from resp_client import Client, Error, encode
 
 GROUPS = sorted(path.stem for path in pathlib.Path(__file__).with_name("random_commands").glob("*.py"))
+NOT_AUTHORISED = 7
 TEMPORARY = b"kvctl-copy-in-progress:"
 
 
@@ -87,7 +89,7 @@ class CopyTest(served.ServedTest):
         self.assert_code(code, result)
         return result
 
-    def start_copy(self, source: int | str, target: int, *flags: str) -> subprocess.Popen[bytes]:
+    def start_copy(self, source: int | str, target: int | str, *flags: str) -> subprocess.Popen[bytes]:
         with open(self.folder / "notices", "wb") as notices:
             process = children.start(command(source, target, *flags), stdout=subprocess.DEVNULL, stderr=notices)
         self.addCleanup(process.wait)
@@ -113,7 +115,8 @@ class CopyTest(served.ServedTest):
             self.assertTrue(value == found[key][0], f"{key}: {value!s:.2000}\n{found[key][0]!s:.2000}")
             self.assertAlmostEqual(expiry, found[key][1], delta=600, msg=key)
 
-    def start_proxy(self, port: int, fault: Callable[[list[list[bytes]]], str | None]) -> int:
+    def start_proxy(self, port: int, fault: Callable[[list[list[bytes]]], str | None],
+                    replace: tuple[bytes, bytes] = (b"", b"")) -> int:
         """`fault` sees each MULTI before its EXEC. It may return TRYAGAIN, or UNKNOWN or "lost", which let it run."""
         class Handler(socketserver.StreamRequestHandler):
             disable_nagle_algorithm = True
@@ -126,7 +129,7 @@ class CopyTest(served.ServedTest):
                         queued = [] if words == [b"MULTI"] else [*queued, words]
                         kind = fault(queued) if words == [b"EXEC"] else None
                         server.sendall(encode("DISCARD") if kind == "TRYAGAIN" else encode(*words))
-                        reply = server.recv(1 << 20)  # a target's replies are short
+                        reply = server.recv(1 << 20).replace(*replace)  # the tests keep replies short
                         if kind != "lost":
                             self.wfile.write(f"-{kind} by the test\r\n".encode() if kind else reply)
                         if kind in ("lost", "UNKNOWN"):
@@ -136,18 +139,33 @@ class CopyTest(served.ServedTest):
         self.addCleanup(proxy.shutdown)
         return proxy.server_address[1]
 
+    def start_redis(self, flags: str, port: int = 0) -> int:
+        port = port or cluster.free_ports(1)[0]
+        self.start_server(port, "redis-server", "--save", "", "--bind", "127.0.0.1", "--port", str(port),
+                          "--notify-keyspace-events", "KA", *flags.split())
+        return port
+
+    def restart_empty(self, port: int) -> None:
+        with self.assertRaises(ConnectionError):
+            run(port, "shutdown nosave")
+        self.start_redis("", port)
+
+    def start_master(self, *others: int) -> int:
+        bus, = cluster.free_ports(1)
+        port = self.start_redis(f"""--cluster-enabled yes --cluster-port {bus} --cluster-config-file {bus}.conf
+                                    --cluster-node-timeout 60000 --cluster-replica-no-failover yes""")
+        run(port, f"cluster set-config-epoch {len(others) + 1}")
+        if len(others) < 2:
+            run(port, f"cluster addslotsrange {len(others) * 8192} {len(others) * 8192 + 8191}")
+        for other in others:
+            run(other, f"cluster meet 127.0.0.1 {port} {bus}")
+        return port
+
     def start_redis_cluster(self) -> list[int]:
         """Returns three masters. The last has no slots."""
-        ports, buses = cluster.free_ports(3), cluster.free_ports(3)
-        for i, (port, bus) in enumerate(zip(ports, buses)):
-            self.start_server(port, "redis-server", "--save", "", *f"""--bind 127.0.0.1 --port {port}
-                --cluster-enabled yes --cluster-port {bus} --cluster-config-file {port}.conf
-                --cluster-node-timeout 60000 --notify-keyspace-events KA""".split())
-            run(port, f"cluster set-config-epoch {i + 1}")
-            if i < 2:
-                run(port, f"cluster addslotsrange {i * 8192} {i * 8192 + 8191}")
-            for other in range(i):
-                run(port, f"cluster meet 127.0.0.1 {ports[other]} {buses[other]}")
+        ports: list[int] = []
+        for _ in range(3):
+            ports.append(self.start_master(*ports))
         wait_until(lambda: all(b"state:ok" in info and nodes.count(b"master") == 3 for info, nodes in
                                (run(port, "cluster info; cluster nodes") for port in ports)), PATIENCE_S, "it is up")
         return ports
@@ -177,6 +195,7 @@ class CopyTest(served.ServedTest):
 
     def test_databases_patterns_and_refusals(self) -> None:
         run(self.redis, "set a0 0; select 2; set a 1; set b 2; setrange huge 70000000 x; setrange large 17000000 x")
+        run(self.redis, f"select 2; set {TEMPORARY.decode()}{{1}}:left 1")
         run(self.port, "select 5; set a-stale 1; set own 1")
         totals = self.copy(f"{self.redis}/2", f"{self.port}/5", "--match", "a*", "--delete").json()
         self.assertEqual((totals["copied"], totals["deleted"]), (1, 1))
@@ -184,6 +203,8 @@ class CopyTest(served.ServedTest):
         skipped = self.copy(f"{self.redis}/2", self.port, code=REFUSED).json()["skipped_keys"]
         self.assertEqual([each["key"] for each in skipped], ["huge", "large"])
         self.assertEqual(set(contents_of(self.port)), {(5, b"a"), (5, b"own"), (2, b"a"), (2, b"b")})
+        found = self.copy(f"{self.redis}/2", self.port, "--verify", code=REFUSED).json()["differences"]
+        self.assertEqual([each["difference"] for each in found], ["unreadable", "missing"])
         self.copy(f"{self.redis}/0", f"{self.redis}/1")
         self.copy(f"{self.redis}/99", f"{self.port}/5", "--delete", code=REFUSED)
         self.assertIn("same database", self.copy(self.redis, f"redis://localhost:{self.redis}", code=REFUSED).errors)
@@ -215,16 +236,16 @@ class CopyTest(served.ServedTest):
         run(self.redis, "rpush short a b")
         target = self.start_real_redis()
         faults = {name: ["TRYAGAIN", "UNKNOWN", "lost"] for name in (b"RPUSH", b"XGROUP", b"HSET", b"short")}
-        faults |= {b"PEXPIRE": ["lost"], b"SADD": ["", "evict"]}
+        faults |= {b"PEXPIRE": ["lost"], b"SADD": ["", "evict", "", "evict lost"]}
 
         def fault(queued: list[list[bytes]]) -> str | None:
             name, key = queued[1][0], queued[0][1]
             waiting = faults.get(name if key.startswith(TEMPORARY) else key)
             kind = waiting.pop(0) if waiting else None
-            if kind != "evict":
+            if not kind or not kind.startswith("evict"):
                 return kind
             run(target, f"del {key.decode()}")
-            return None
+            return kind.partition(" ")[2]
         self.copy(self.redis, self.start_proxy(target, fault))
         self.assert_same(self.redis, target)
         self.assertEqual([name for name, waiting in faults.items() if waiting], [])
@@ -277,27 +298,75 @@ class CopyTest(served.ServedTest):
         run(self.redis, "config set notify-keyspace-events KA; set a 1")
         process = self.start_copy(self.redis, self.port, "--follow")
         self.wait_following(process, 1)
-        with self.assertRaises(ConnectionError):
-            run(self.redis, "shutdown nosave")
-        self.start_server(self.redis, "redis-server", "--bind", "127.0.0.1", "--port", str(self.redis),
-                          "--notify-keyspace-events", "KA")
+        self.restart_empty(self.redis)
         self.assertEqual(process.wait(PATIENCE_S), REFUSED)
         self.assertIn("has restarted", json.loads(self.notices().splitlines()[-1])["error"]["message"])
         self.assertEqual(run(self.port, "get a"), [b"1"])
 
-    def test_follow_starts_over_for_a_restarted_target_and_refuses_a_replica(self) -> None:
-        run(self.redis, "config set notify-keyspace-events KA; set a 1")
-        target = self.start_real_redis()
-        process = self.start_copy(self.redis, target, "--follow")
+    def test_delete_does_not_mirror_a_source_that_restarts_empty(self) -> None:
+        run(self.redis, "sadd a 1")
+        proxy = self.start_proxy(self.port, lambda queued: self.restart_empty(self.redis)
+                                 if queued[1][0] == b"SADD" else None)
+        self.assertIn("has restarted", self.copy(self.redis, proxy, "--delete", code=REFUSED).errors)
+        self.assertEqual(run(self.port, "scard a"), [1])
+
+    def test_follow_starts_over_for_a_target_that_loses_keys(self) -> None:
+        source, target = self.start_redis("--rename-command config hidden"), self.redis
+        run(source, "select 2; set a 1")
+        process = self.start_copy(f"{source}/2", f"{target}/3", "--follow", "--match", "a*")
         self.wait_following(process, 1)
-        with self.assertRaises(ConnectionError):
-            run(target, "shutdown nosave")
-        self.start_server(target, "redis-server", "--bind", "127.0.0.1", "--port", str(target))
+        self.assertIn("refuses CONFIG GET", self.notices())
+        self.restart_empty(target)
+        self.wait_following(process, 2)
+        run(target, "flushall")
+        self.wait_following(process, 3)
+        run(source, "set a0 1; select 2; set a2 1; set b__:a 1")
         self.finish(process)
-        self.assertEqual(run(target, "get a"), [b"1"])
-        run(self.redis, f"replicaof 127.0.0.1 {target}")
-        self.assertEqual(self.start_copy(self.redis, self.port, "--follow").wait(PATIENCE_S), REFUSED)
-        self.assertIn("needs a master", self.notices())
+        self.assertEqual(set(contents_of(target)), {(3, b"a"), (3, b"a2")})
+
+    def test_follow_fails_once_it_could_miss_changes(self) -> None:
+        for trouble, text in (("config set notify-keyspace-events K$", "notify-keyspace-events KA"),
+                              ("acl setuser default resetchannels", "NOPERM"),
+                              (f"replicaof 127.0.0.1 {self.redis}", "needs a master"), ("", "incomplete")):
+            source = self.start_redis("")
+            process = self.start_copy(source, self.port, "--follow")
+            self.wait_following(process, 1)
+            if trouble:
+                run(source, trouble)
+            else:  # a closed terminal does not mean that the writers have stopped
+                process.send_signal(signal.SIGHUP)
+            self.assertEqual(process.wait(PATIENCE_S), REFUSED if trouble else -signal.SIGHUP)
+            self.assertIn(text, self.notices())
+
+    def test_gives_up_on_a_source_that_keeps_changing(self) -> None:
+        def read_during(lines: str, name: bytes) -> int:
+            def write(queued: list[list[bytes]]) -> None:
+                if queued[-2][0] == name:
+                    run(self.redis, lines)
+            return self.start_proxy(self.redis, write)
+        run(self.redis, "set a 1; rpush list " + " ".join(f"{i:0100}" for i in range(3000)))
+        # Its length and its head stay the same.
+        shifting = read_during("lset list 1 gone; lrem list 1 gone; rpush list new", b"LINDEX")
+        self.assertEqual(self.copy(shifting, self.port, code=REFUSED).json()["skipped_keys"],
+                         [{"database": 0, "key": "list", "reason": "it kept changing while it was read"}])
+        swapping = read_during("swapdb 8 9", b"GET")
+        self.assertEqual(self.copy(swapping, self.port, "--match", "a", code=REFUSED).errors.count("SWAPDB"), 5)
+        for ends in ((swapping, self.port), (self.port, swapping)):
+            self.assertIn("SWAPDB", self.copy(*ends, "--match", "a", "--verify", code=REFUSED).errors)
+
+    def test_names_what_a_source_keeps_from_it(self) -> None:
+        source = self.start_redis("--rename-command select choose --rename-command auth hidden")
+        run(source, "choose 1; set a 1")
+        run(self.port, "select 1; set a 1")
+        self.assertIn("refused SELECT", self.copy(source, self.port, "--delete", code=REFUSED).errors)
+        self.assertEqual(set(contents_of(self.port)), {(1, b"a")})
+        self.assertNotIn("s3cret", self.copy(f"redis://:s3cret@127.0.0.1:{source}", self.port,
+                                             code=NOT_AUTHORISED).errors)
+        run(self.redis, "hset h f 1")
+        for text, old, new in (("ttls of hash fields", b"expires=0,avg_ttl=0", b"subexpiry=1,other=0"),
+                               ("is a Sentinel", b"mode:standalone", b"mode:sentinel\r\n")):
+            posing = self.start_proxy(self.redis, lambda _: None, (old, new))
+            self.assertIn(text, self.copy(posing, self.port, code=REFUSED).errors)
 
     def test_redis_cluster_with_a_migrating_slot(self) -> None:
         first, second, empty = masters = self.start_redis_cluster()
@@ -316,11 +385,20 @@ class CopyTest(served.ServedTest):
         self.assert_same(self.redis, self.port)
         for port in reversed(masters):
             run(port, f"cluster setslot {slot} node {new.decode()}")
+        self.wait_following(process, 2)
         run(empty, "incr a")
         run(first, "set b 1")
         self.finish(process)
         self.assert_same(self.port, *masters)
         self.assertIn("same database", self.copy(first, second, code=REFUSED).errors)
+        process = self.start_copy(first, self.port, "--follow", "--delete")
+        self.wait_following(process, 1)
+        time.sleep(2)  # uptimes are whole seconds
+        self.start_master(*masters)  # like one that comes back empty at another address
+        self.assertEqual(process.wait(PATIENCE_S), REFUSED)
+        self.assertIn("has restarted", self.notices())
+        run(first, "acl setuser default -cluster|nodes")
+        self.copy(first, self.port, code=NOT_AUTHORISED)
 
     def test_cluster_keyspace_with_and_without_redirects(self) -> None:
         fill(self.redis, 1500)

@@ -6,7 +6,6 @@
 #include <functional>
 #include <map>
 #include <memory>
-#include <thread>
 #include <utility>
 
 #include "absl/strings/numbers.h"
@@ -16,45 +15,20 @@
 #include "tools/kvctl/admin/replica_statuses.h"
 #include "tools/kvctl/console/shown_value.h"
 #include "tools/kvctl/output/ttl_text.h"
+#include "tools/kvctl/redis/redis_server.h"
 
 namespace quorate::kvctl {
 namespace {
 
 // A silent node costs a whole timeout, and others must still get their turn.
 constexpr int kBrowserTimeoutsMax = 3;
-constexpr std::chrono::milliseconds kBrowserRetryPause(200);
 constexpr size_t kBrowsedPageBytesMax = size_t{8} << 20;
 constexpr uint64_t kBrowsedNamesOfASearch = 1000;
 
-// Reaches one database through the Redis ports that nodes announce. Each call of the page has one.
-class BrowsedDatabase {
- public:
-  // `turn` chooses the node to ask first. Calls share it, so only one waits for a silent node.
-  explicit BrowsedDatabase(std::atomic<size_t>* turn) : turn_(*turn) {}
-
-  absl::Status Open(Context& context, const std::string& keyspace, uint32_t database);
-  // An error reply is INVALID_ARGUMENT, except WRONGTYPE: a key that was just replaced looks empty.
-  absl::StatusOr<std::vector<RedisReply>> Run(const std::vector<RedisCommand>& commands);
-  absl::StatusOr<RedisReply> Call(const RedisCommand& command) {
-    ASSIGN_OR_RETURN(auto replies, Run({command}));
-    return std::move(replies[0]);
-  }
-
- private:
-  absl::StatusOr<std::vector<RedisReply>> AskNode(const std::string& address,
-                                                  const std::vector<RedisCommand>& commands);
-  absl::StatusOr<std::string> TargetOf(const RedisReply& moved) const;
-  absl::StatusOr<std::vector<RedisReply>> Attempt(const std::string& address,
-                                                  const std::vector<RedisCommand>& commands);
-
-  std::atomic<size_t>& turn_;
-  std::vector<std::string> addresses_;  // not empty once it is open
-  RedisOptions options_;
-  std::map<std::string, std::unique_ptr<RedisConnection>> connections_;
-};
-
-absl::Status BrowsedDatabase::Open(Context& context, const std::string& keyspace,
-                                   uint32_t database) {
+// Reaches a keyspace through the Redis ports that nodes announce.
+absl::StatusOr<std::unique_ptr<RedisServer>> ReachRedisKeyspace(Context& context,
+                                                                const std::string& keyspace,
+                                                                size_t turn) {
   const auto cluster = context.client()->GetClusterState(context.admin_options());
   RETURN_IF_ERROR(cluster.status);
   const client::KeyspaceInfo* const found = FindKeyspace(cluster.state, keyspace);
@@ -66,103 +40,58 @@ absl::Status BrowsedDatabase::Open(Context& context, const std::string& keyspace
     return absl::FailedPreconditionError(
         "the console cannot show a keyspace named default: in AUTH, that means the port's own");
   }
+  std::vector<std::string> addresses;
   for (const client::Node& node : cluster.state.nodes) {
     if (!node.removed && !node.resp_address.empty()) {
-      addresses_.push_back(node.resp_address);
+      addresses.push_back(node.resp_address);
     }
   }
-  if (addresses_.empty()) {
+  if (addresses.empty()) {
     return absl::FailedPreconditionError(
         "no node has a Redis port, through which the console reads these keys; restart a node "
         "with `--resp HOST:6379`");
   }
   const client::Credentials& own = context.options().credentials;
-  options_ = {.tls = !own.ca_file.empty(),
-              .tls_paths = {.ca = own.ca_file, .cert = own.cert_file, .key = own.key_file},
-              .tls_name = kNodeName,
-              .user = keyspace,
-              .password = "none",
-              .database = database,
-              .timeout = std::chrono::ceil<std::chrono::milliseconds>(context.options().timeout)};
+  RedisOptions options{
+      .tls = !own.ca_file.empty(),
+      .tls_paths = {.ca = own.ca_file, .cert = own.cert_file, .key = own.key_file},
+      .tls_name = kNodeName,
+      .user = keyspace,
+      .password = "none",
+      .timeout = std::chrono::ceil<std::chrono::milliseconds>(context.options().timeout)};
   if (!own.token_file.empty()) {
-    ASSIGN_OR_RETURN(options_.password, ReadTokenFile(own.token_file));
+    ASSIGN_OR_RETURN(options.password, ReadTokenFile(own.token_file));
   }
-  return absl::OkStatus();
+  return std::make_unique<RedisServer>(options, kBrowserTimeoutsMax * options.timeout,
+                                       std::move(addresses), turn);
 }
 
-absl::StatusOr<std::vector<RedisReply>> BrowsedDatabase::AskNode(
-    const std::string& address, const std::vector<RedisCommand>& commands) {
-  std::unique_ptr<RedisConnection>& connection = connections_[address];
-  if (connection == nullptr) {
-    options_.address = address;
-    ASSIGN_OR_RETURN(connection, RedisConnection::Open(options_));
+// Each call of the page has one.
+struct BrowsedDatabase {
+  // An error reply is INVALID_ARGUMENT, except WRONGTYPE: a key that was just replaced looks empty.
+  absl::StatusOr<std::vector<RedisReply>> Run(const std::vector<RedisCommand>& commands) const {
+    std::vector<RedisRequest> requests;
+    for (const RedisCommand& command : commands) {
+      requests.push_back({.commands = {command}});
+    }
+    ASSIGN_OR_RETURN(auto replies, server->Run(number, requests));
+    for (RedisReply& reply : replies) {
+      if (reply.error_code() == "WRONGTYPE") {
+        reply = {};
+      } else if (reply.is_error()) {
+        return absl::InvalidArgumentError(reply.text);
+      }
+    }
+    return replies;
   }
-  auto replies = connection->Pipeline(commands);
-  if (!replies.ok()) {
-    connection.reset();
+  absl::StatusOr<RedisReply> Call(const RedisCommand& command) const {
+    ASSIGN_OR_RETURN(auto replies, Run({command}));
+    return std::move(replies[0]);
   }
-  return replies;
-}
 
-// The credentials go only to addresses that the cluster state has.
-absl::StatusOr<std::string> BrowsedDatabase::TargetOf(const RedisReply& moved) const {
-  const std::string target = moved.text.substr(moved.text.rfind(' ') + 1);
-  for (const std::string& address : addresses_) {
-    std::string bare = address;  // MOVED has no brackets around an IPv6 address
-    std::erase_if(bare, [](char c) { return c == '[' || c == ']'; });
-    if (target == bare) {
-      return address;
-    }
-  }
-  return absl::FailedPreconditionError(
-      fmt::format("a Redis port redirects to {}, which no node announces", Printable(target)));
-}
-
-absl::StatusOr<std::vector<RedisReply>> BrowsedDatabase::Attempt(
-    const std::string& address, const std::vector<RedisCommand>& commands) {
-  ASSIGN_OR_RETURN(auto replies, AskNode(address, commands));
-  std::map<std::string, std::pair<std::vector<RedisCommand>, std::vector<RedisReply*>>> moved;
-  for (size_t i = 0; i < replies.size(); ++i) {
-    if (replies[i].error_code() == "MOVED") {
-      ASSIGN_OR_RETURN(const std::string target, TargetOf(replies[i]));
-      moved[target].first.push_back(commands[i]);
-      moved[target].second.push_back(&replies[i]);
-    }
-  }
-  for (const auto& [target, part] : moved) {
-    ASSIGN_OR_RETURN(auto answers, AskNode(target, part.first));
-    for (size_t i = 0; i < answers.size(); ++i) {
-      *part.second[i] = std::move(answers[i]);
-    }
-  }
-  for (RedisReply& reply : replies) {
-    const std::string_view code = reply.error_code();
-    if (code == "WRONGTYPE") {
-      reply = {};
-    } else if (code == "MOVED" || code == "TRYAGAIN") {
-      return absl::UnavailableError(reply.text);
-    } else if (reply.is_error()) {
-      return absl::InvalidArgumentError(reply.text);
-    }
-  }
-  return replies;
-}
-
-absl::StatusOr<std::vector<RedisReply>> BrowsedDatabase::Run(
-    const std::vector<RedisCommand>& commands) {
-  const auto end = std::chrono::steady_clock::now() + kBrowserTimeoutsMax * options_.timeout;
-  for (size_t turn = turn_;; turn_ = ++turn) {
-    auto replies = Attempt(addresses_[turn % addresses_.size()], commands);
-    if (!absl::IsUnavailable(replies.status())) {
-      return replies;
-    }
-    if (std::chrono::steady_clock::now() > end) {
-      return absl::UnavailableError("no Redis port serves the request; the last failure: " +
-                                    std::string(replies.status().message()));
-    }
-    std::this_thread::sleep_for(kBrowserRetryPause);
-  }
-}
+  RedisServer* server;
+  uint32_t number;
+};
 
 // The rows that one command returns.
 struct BrowsedRows {
@@ -379,13 +308,17 @@ absl::StatusOr<Json> AnswerRedisRows(BrowsedDatabase* database, const Json& requ
 }  // namespace
 
 ConsoleCalls RedisBrowserCalls(Context* context) {
+  // Calls share the choice of the first node, so that only one waits for a silent node.
   const auto turn = std::make_shared<std::atomic<size_t>>(0);
   const auto in_database = [&](absl::StatusOr<Json> (*answer)(BrowsedDatabase*, const Json&)) {
     return [context, turn, answer](const Json& request) -> Json {
-      BrowsedDatabase database(turn.get());
-      const absl::Status opened =
-          database.Open(*context, request.at("keyspace"), request.at("database"));
-      auto json = opened.ok() ? answer(&database, request) : absl::StatusOr<Json>(opened);
+      const auto server = ReachRedisKeyspace(*context, request.at("keyspace"), *turn);
+      if (!server.ok()) {
+        return ErrorJson("refused", std::string(server.status().message()));
+      }
+      BrowsedDatabase database{server->get(), request.at("database")};
+      auto json = answer(&database, request);
+      *turn = database.server->turn();
       return json.ok() ? *std::move(json)
                        : ErrorJson("refused", std::string(json.status().message()));
     };
@@ -397,10 +330,8 @@ ConsoleCalls RedisBrowserCalls(Context* context) {
 
 absl::Status RunInRedisKeyspace(Context& context, const std::string& keyspace,
                                 const std::vector<RedisCommand>& commands) {
-  std::atomic<size_t> turn = 0;
-  BrowsedDatabase database(&turn);
-  RETURN_IF_ERROR(database.Open(context, keyspace, /*database=*/0));
-  return database.Run(commands).status();
+  ASSIGN_OR_RETURN(const auto server, ReachRedisKeyspace(context, keyspace, /*turn=*/0));
+  return server->Require(/*database=*/0, {.commands = commands}).status();
 }
 
 }  // namespace quorate::kvctl

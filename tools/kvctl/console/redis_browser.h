@@ -14,7 +14,7 @@ namespace quorate::kvctl {
 // `context` must be connected, and must outlive the calls.
 [[nodiscard]] ConsoleCalls RedisBrowserCalls(Context* context);
 
-// Runs commands in database 0, over the browser's route. They may run twice if a node fails.
+// Runs a MULTI in database 0, over the browser's route. It may run twice if a node fails.
 absl::Status RunInRedisKeyspace(Context& context, const std::string& keyspace,
                                 const std::vector<RedisCommand>& commands);
 

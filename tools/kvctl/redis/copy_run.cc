@@ -60,7 +60,7 @@ absl::Status RedisCopyRun::CopyOrVerify() {
     std::this_thread::sleep_for(kCopyRestartPause);
     status = CopyAll(/*is_first=*/false);
   }
-  if (absl::IsFailedPrecondition(status) || absl::IsAborted(status)) {
+  if (absl::IsFailedPrecondition(status) || absl::IsAborted(status) || absl::IsOutOfRange(status)) {
     return CommandError({.reason = "refused",
                          .outcome = "unknown",
                          .message = std::string(status.message()),
@@ -72,19 +72,17 @@ absl::Status RedisCopyRun::CopyOrVerify() {
 absl::Status RedisCopyRun::RefuseSameData() {
   bool is_same =
       source_.Identity() == target_.Identity() && scope_.source_database == scope_.target_database;
-  if (!is_same &&
-      !plan_.verifies) {  // only a write shows that two nodes or proxies lead to the same keys
+  // Only a write shows that two nodes or proxies lead to the same keys.
+  if (!is_same && !plan_.verifies) {
     const std::string probe = TemporaryKeyFor("");
-    RETURN_IF_ERROR(target_
-                        .Require(scope_.target_database,
-                                 {probe, {{"SET", probe, "", "PX", kTemporaryKeyTtlMs}}})
-                        .status());
+    const auto at_target = [&](std::vector<RedisCommand> commands) {
+      return target_.Require(scope_.target_database, {probe, std::move(commands)}).status();
+    };
+    RETURN_IF_ERROR(at_target({{"SET", probe, "", "PX", kTemporaryKeyTtlMs}}));
     const auto seen = source_.Require(scope_.source_database, {probe, {{"EXISTS", probe}}});
-    RETURN_IF_ERROR(target_.Require(scope_.target_database, {probe, {{"UNLINK", probe}}}).status());
+    RETURN_IF_ERROR(at_target({{"UNLINK", probe}}));
     // This fails early if the target has no MULTI, like a keyspace of another routing.
-    RETURN_IF_ERROR(
-        target_.Require(scope_.target_database, {probe, {{"TYPE", probe}, {"PTTL", probe}}})
-            .status());
+    RETURN_IF_ERROR(at_target({{"TYPE", probe}, {"PTTL", probe}}));
     RETURN_IF_ERROR(seen.status());
     is_same = seen->integer != 0;
   }
@@ -128,8 +126,13 @@ absl::Status RedisCopyRun::CheckSource(const RedisEpoch& epoch) const {
   return absl::OkStatus();
 }
 
+absl::Status RedisCopyRun::CheckEpochs() {
+  RETURN_IF_ERROR(CheckRedisEpoch(&source_, epoch_, "source"));
+  return CheckRedisEpoch(&target_, target_epoch_, "target");
+}
+
 absl::Status RedisCopyRun::CopyAll(bool is_first) {
-  ASSIGN_OR_RETURN(const RedisEpoch target_before, ReadRedisEpoch(&target_));
+  ASSIGN_OR_RETURN(target_epoch_, ReadRedisEpoch(&target_));
   ASSIGN_OR_RETURN(RedisEpoch epoch, ReadRedisEpoch(&source_));
   RETURN_IF_ERROR(CheckSource(epoch));
   epoch_ = std::move(epoch);
@@ -143,24 +146,22 @@ absl::Status RedisCopyRun::CopyAll(bool is_first) {
   if (plan_.deletes || (plan_.follows && !is_first)) {
     RETURN_IF_ERROR(ScanExtraRedisKeys(scope_, copy_));
   }
-  RETURN_IF_ERROR(CheckRedisEpoch(&source_, epoch_));
+  RETURN_IF_ERROR(CheckEpochs());
   RETURN_IF_ERROR(plan_.follows ? Follow() : absl::OkStatus());
   ASSIGN_OR_RETURN(const SourceSize size, MeasureSource(scope_));
   size_.has_field_ttls |= size.has_field_ttls;
-  ASSIGN_OR_RETURN(const RedisEpoch target_after, ReadRedisEpoch(&target_));
-  return target_after.run_ids == target_before.run_ids
-             ? absl::OkStatus()
-             : absl::AbortedError("a master of the target has changed, and may have lost keys");
+  return absl::OkStatus();
 }
 
 absl::Status RedisCopyRun::Follow() {
   RETURN_IF_ERROR(changes_->Drain(copy_));
-  failed_scans_ = 0;
   is_following_ = true;
-  Say("following",
-      fmt::format(
-          "copied {}, and following changes; to finish, stop the source's writers and press Ctrl-C",
-          Counted(copier_.totals().copied, "key")));
+  if (!is_finishing_) {
+    failed_scans_ = 0;
+    Say("following", fmt::format("copied {}, and following changes; to finish, stop the source's "
+                                 "writers and press Ctrl-C",
+                                 Counted(copier_.totals().copied, "key")));
+  }
   for (bool is_last = false; !is_last;) {
     std::this_thread::sleep_for(kCopyFollowPause);
     RETURN_IF_ERROR(Tick());
@@ -169,7 +170,7 @@ absl::Status RedisCopyRun::Follow() {
       RETURN_IF_ERROR(ScanRedisKeys(scope_, &source_, copy_, "stream"));
     }
     RETURN_IF_ERROR(changes_->Drain(copy_));
-    RETURN_IF_ERROR(CheckRedisEpoch(&source_, epoch_));
+    RETURN_IF_ERROR(CheckEpochs());
     RETURN_IF_ERROR(can_check_notifications_ ? CheckKeyNotifications(&source_).status()
                                              : absl::OkStatus());
   }
@@ -212,9 +213,10 @@ absl::Status RedisCopyRun::Verify() {
     return CompareRedisKeys(scope_, database, keys, &differences);
   };
   ASSIGN_OR_RETURN(epoch_, ReadRedisEpoch(&source_));
+  ASSIGN_OR_RETURN(target_epoch_, ReadRedisEpoch(&target_));
   RETURN_IF_ERROR(ScanRedisKeys(scope_, &source_, compare));
   RETURN_IF_ERROR(ScanExtraRedisKeys(scope_, compare));
-  RETURN_IF_ERROR(CheckRedisEpoch(&source_, epoch_));
+  RETURN_IF_ERROR(CheckEpochs());
   progress_.Clear();
   const RowList rows = RowsOf(differences, "difference");
   if (differences.size() > 0 || !context_.brief()) {

@@ -38,6 +38,7 @@ class RedisCopyRun {
   absl::Status RefuseSameData();
   absl::Status PrepareToFollow();
   absl::Status CheckSource(const RedisEpoch& epoch) const;
+  absl::Status CheckEpochs();
   absl::Status Verify();
   // These two return ABORTED if the copy must start over.
   absl::Status CopyAll(bool is_first);
@@ -57,6 +58,7 @@ class RedisCopyRun {
   const VisitRedisKeys copy_;
   std::unique_ptr<ChangedKeys> changes_;  // null unless subscribed
   RedisEpoch epoch_;                      // in which the latest scan began
+  RedisEpoch target_epoch_;
   SourceSize size_;
   uint64_t compared_ = 0;
   int last_signal_ = 0;

@@ -63,9 +63,7 @@ absl::Status KeyCopier::CopyGroup(std::span<KeyReader> readers) {
   RETURN_IF_ERROR(WriteWhole(whole));
   for (KeyReader* other : others) {
     KeyReader reader = std::move(*other);  // frees its memory before the next key
-    while (reader.wants_more() && FitsOnePiece(reader)) {
-      RETURN_IF_ERROR(AdvanceKeyReaders(scope_.source, database_, {&reader, 1}));
-    }
+    RETURN_IF_ERROR(ReadPiece(reader));
     if (reader.status().ok()) {
       RETURN_IF_ERROR(FitsOnePiece(reader) ? WriteWhole({&reader}) : CopyInPieces(reader));
     } else {
@@ -75,9 +73,16 @@ absl::Status KeyCopier::CopyGroup(std::span<KeyReader> readers) {
   return absl::OkStatus();
 }
 
+absl::Status KeyCopier::ReadPiece(KeyReader& reader) {
+  while (reader.wants_more() && FitsOnePiece(reader)) {
+    RETURN_IF_ERROR(AdvanceKeyReaders(scope_.source, database_, {&reader, 1}));
+  }
+  return absl::OkStatus();
+}
+
 absl::Status KeyCopier::WriteWhole(const std::vector<KeyReader*>& readers) {
   if (!std::ranges::all_of(readers, &KeyReader::exists)) {
-    RETURN_IF_ERROR(CheckRedisEpoch(scope_.source, epoch_));
+    RETURN_IF_ERROR(CheckRedisEpoch(scope_.source, epoch_, "source"));
   }
   std::vector<RedisRequest> requests;
   for (KeyReader* reader : readers) {
@@ -120,17 +125,14 @@ absl::Status KeyCopier::BuildAndRename(KeyReader& reader, const std::string& tem
                                        absl::Status* outcome) {
   std::vector<CopyStep>& steps = reader.steps();
   for (bool is_first = true, is_last = false; !is_last && outcome->ok(); is_first = false) {
-    while (reader.wants_more() && FitsOnePiece(reader)) {
-      RETURN_IF_ERROR(AdvanceKeyReaders(scope_.source, database_, {&reader, 1}));
-    }
+    RETURN_IF_ERROR(ReadPiece(reader));
     if (*outcome = reader.status(); !outcome->ok()) {
       break;
     }
     is_last = steps.empty();
+    // A second try would double elements, or hide that the first found the earlier pieces gone.
     RedisRequest request{
-        .key = temporary,
-        .commands = {{"EXISTS", temporary}},
-        .is_repeatable = !is_last && reader.type() != "list" && reader.type() != "stream"};
+        .key = temporary, .commands = {{"EXISTS", temporary}}, .is_repeatable = false};
     if (is_last) {
       const auto ttl = reader.ttl_ms();
       request.commands.push_back(ttl ? RedisCommand{"PEXPIRE", temporary, std::to_string(*ttl)}

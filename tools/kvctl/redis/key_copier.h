@@ -34,6 +34,8 @@ class KeyCopier {
 
  private:
   absl::Status CopyGroup(std::span<KeyReader> readers);
+  // Reads until the key ends, or exceeds one piece.
+  absl::Status ReadPiece(KeyReader& reader);
   absl::Status WriteWhole(const std::vector<KeyReader*>& readers);
   absl::Status CopyInPieces(KeyReader& reader);
   absl::Status BuildAndRename(KeyReader& reader, const std::string& temporary,

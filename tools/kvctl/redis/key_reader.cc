@@ -44,7 +44,7 @@ RedisRequest KeyReader::Ask() {
         {"LRANGE", key_, std::to_string(list_index_), std::to_string(list_index_ + count_ - 1)});
     commands.push_back({"LLEN", key_});
     if (list_index_ > 0) {
-      commands.push_back({"LINDEX", key_, "0"});
+      commands.push_back({"LINDEX", key_, std::to_string(list_index_ - 1)});
     }
   } else if (type_ == "stream") {
     stream_.Ask(key_, count_, &commands);
@@ -88,12 +88,12 @@ void KeyReader::Take(const RedisReply& reply) {
 }
 
 void KeyReader::TakeList(std::span<const RedisReply> replies) {
-  // A push or pop shifts the indexes, so that untouched elements would be lost or doubled.
-  if (list_index_ == 0) {
-    list_length_and_head_ = {replies[1].integer, replies[0][0].text};
-  } else if (list_length_and_head_ != std::pair(replies[1].integer, replies[2].text)) {
+  // A write may shift the indexes, so that untouched elements would be lost or doubled.
+  if (list_index_ > 0 &&
+      list_length_and_last_read_ != std::pair(replies[1].integer, replies[2].text)) {
     status_ = KeyChanged();
   }
+  list_length_and_last_read_ = {replies[1].integer, replies[0][count_ - 1].text};
   for (const RedisReply& element : replies[0].elements) {
     steps_.push_back({{"RPUSH", element.text}});
   }

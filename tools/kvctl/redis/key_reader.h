@@ -47,7 +47,7 @@ class KeyReader {
   size_t commands_asked_ = 0;
   std::string cursor_ = "0";
   size_t list_index_ = 0;
-  std::pair<int64_t, std::string> list_length_and_head_;
+  std::pair<int64_t, std::string> list_length_and_last_read_;
   int64_t ttl_ms_ = -1;
   std::chrono::steady_clock::time_point read_at_;
   bool is_complete_ = false;

@@ -8,12 +8,12 @@
 namespace quorate::kvctl {
 namespace {
 
-RedisReply PieceOfList(int64_t length, const std::string& head, bool is_first) {
+RedisReply PieceOfList(int64_t length, const std::string& element, bool is_first) {
   RedisReply reply{.elements = {{.text = "list"},
                                 {.integer = -1},
-                                {.elements = {{.text = head}}},
+                                {.elements = std::vector(16, RedisReply{.text = element})},
                                 {.integer = length},
-                                {.text = head}}};
+                                {.text = element}}};
   reply.elements.resize(is_first ? 4 : 5);
   return reply;
 }
@@ -27,13 +27,13 @@ uint64_t DigestOfCopySteps(const std::vector<RedisCommand>& steps) {
 }
 
 TEST(KeyReaderTest, GivesUpAListWhoseIndexesShift) {
-  for (const auto& [length, head] : {std::pair(900, 'a'), {899, 'a'}, {900, 'b'}}) {
+  for (const auto& [length, element] : {std::pair(900, 'a'), {899, 'a'}, {900, 'b'}}) {
     KeyReader reader("k", {.text = "list"}, false, true);
     reader.Ask();
     reader.Take(PieceOfList(900, "a", true));
     reader.Ask();
-    reader.Take(PieceOfList(length, {head}, false));
-    EXPECT_EQ(absl::IsAborted(reader.status()), length != 900 || head != 'a');
+    reader.Take(PieceOfList(length, {element}, false));
+    EXPECT_EQ(absl::IsAborted(reader.status()), length != 900 || element != 'a');
   }
 }
 

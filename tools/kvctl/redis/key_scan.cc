@@ -18,7 +18,8 @@ absl::StatusOr<std::map<uint32_t, SourceSize>> ListRedisDatabases(const CopyScop
                                                                   RedisServer* server,
                                                                   const std::string& node) {
   std::map<uint32_t, SourceSize> databases = {{0, {}}};
-  for (uint32_t i = 1; i < kQuorateDatabases && server->is_quorate(); ++i) {
+  for (uint32_t i = 1; i < kQuorateDatabases && server->is_quorate() && !server->is_cluster();
+       ++i) {
     databases[i] = {};
   }
   ASSIGN_OR_RETURN(const RedisReply info,
@@ -46,16 +47,13 @@ absl::Status FollowRedisCursor(RedisServer* server, uint32_t database, RedisRequ
                                const std::function<absl::Status(RedisKeys)>& visit) {
   std::string& cursor = scan.commands[0][1];
   do {
-    const auto page = server->Require(database, scan);
-    if (!page.ok()) {
-      return absl::IsOutOfRange(page.status()) && cursor == "0" ? absl::OkStatus() : page.status();
-    }
-    cursor = (*page)[0].text;
+    ASSIGN_OR_RETURN(const RedisReply page, server->Require(database, scan));
+    cursor = page[0].text;
     if (cursor.empty()) {
       return absl::FailedPreconditionError("SCAN returned no cursor");
     }
     std::vector<std::string> keys;
-    for (const RedisReply& key : (*page)[1].elements) {
+    for (const RedisReply& key : page[1].elements) {
       if (!IsTemporaryKey(key.text)) {
         keys.push_back(key.text);
       }
@@ -124,14 +122,14 @@ absl::StatusOr<RedisEpoch> ReadRedisEpoch(RedisServer* server) {
     return epoch;
   }
   server->RefreshSlots();
+  epoch.slots = server->master_by_last_slot();
   for (const std::string& node : server->masters()) {
     ASSIGN_OR_RETURN(const RedisReply info,
                      server->Require(0, {.commands = {{"INFO", "all"}}, .node = node}));
     epoch.run_ids[node] = RedisInfoField(info.text, "run_id");
     epoch.uptimes_s[node] =
         ParseRedisNumber(RedisInfoField(info.text, "uptime_in_seconds")).value_or(0);
-    epoch.is_replica = RedisInfoField(info.text, "role") == "slave" &&
-                       RedisInfoField(info.text, "cluster_enabled") != "1";
+    epoch.is_replica = RedisInfoField(info.text, "role") == "slave" && !server->is_cluster();
     for (const char* name :
          {"cmdstat_flushall", "cmdstat_flushdb", "cmdstat_swapdb", "cmdstat_migrate"}) {
       epoch.calls += RedisInfoField(info.text, name) + ";";
@@ -140,14 +138,15 @@ absl::StatusOr<RedisEpoch> ReadRedisEpoch(RedisServer* server) {
   return epoch;
 }
 
-absl::Status CheckRedisEpoch(RedisServer* server, const RedisEpoch& epoch) {
+absl::Status CheckRedisEpoch(RedisServer* server, const RedisEpoch& epoch, const std::string& end) {
   ASSIGN_OR_RETURN(const RedisEpoch now, ReadRedisEpoch(server));
-  return now.run_ids == epoch.run_ids && now.calls == epoch.calls &&
-                 now.is_replica == epoch.is_replica
+  if (now.run_ids != epoch.run_ids || now.slots != epoch.slots ||
+      now.is_replica != epoch.is_replica) {
+    return absl::AbortedError("a master of the " + end + " has changed");
+  }
+  return now.calls == epoch.calls
              ? absl::OkStatus()
-             : absl::AbortedError(now.run_ids == epoch.run_ids && now.calls != epoch.calls
-                                      ? "the source ran FLUSHALL, FLUSHDB, SWAPDB or MIGRATE"
-                                      : "a master of the source has changed");
+             : absl::AbortedError("the " + end + " ran FLUSHALL, FLUSHDB, SWAPDB or MIGRATE");
 }
 
 }  // namespace quorate::kvctl

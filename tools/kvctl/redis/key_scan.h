@@ -45,12 +45,13 @@ absl::StatusOr<SourceSize> MeasureSource(const CopyScope& scope);
 struct RedisEpoch {
   std::map<std::string, std::string> run_ids;  // by master
   std::string calls;                           // of FLUSHALL, FLUSHDB, SWAPDB and MIGRATE
+  std::map<int64_t, std::string> slots;        // some servers move them without MIGRATE
   bool is_replica = false;
   std::map<std::string, uint64_t> uptimes_s;  // by master; they are not compared
 };
 absl::StatusOr<RedisEpoch> ReadRedisEpoch(RedisServer* server);
-// Returns ABORTED if the server has another epoch by now.
-absl::Status CheckRedisEpoch(RedisServer* server, const RedisEpoch& epoch);
+// Returns ABORTED if the server has another epoch by now. `end` is "source" or "target".
+absl::Status CheckRedisEpoch(RedisServer* server, const RedisEpoch& epoch, const std::string& end);
 
 }  // namespace quorate::kvctl
 

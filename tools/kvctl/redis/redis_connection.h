@@ -26,6 +26,7 @@ struct RedisOptions {
   std::string user{};      // empty: AUTH gets only the password
   std::string password{};  // no AUTH is sent if both are empty
   uint32_t database = 0;
+  bool scans_all_slots = false;  // for Quorate: SCAN also covers the slots of other nodes
   std::chrono::milliseconds timeout{10'000};  // for connecting, and for each silence after it
   size_t reply_bytes_max = size_t{64} << 20;  // for all replies to one call, as held in memory
 };
@@ -38,8 +39,8 @@ struct RedisOptions {
 // No message contains the password.
 class RedisConnection {
  public:
-  // Connects, and sends AUTH and SELECT if needed. It also returns UNAUTHENTICATED for a refused
-  // password or certificate, OUT_OF_RANGE for a refused database, and INVALID_ARGUMENT for
+  // Connects, and sends AUTH, SELECT and CLIENT if needed. It also returns UNAUTHENTICATED for a
+  // refused password or certificate, OUT_OF_RANGE for a refused database, and INVALID_ARGUMENT for
   // unusable TLS files.
   static absl::StatusOr<std::unique_ptr<RedisConnection>> Open(const RedisOptions& options);
   ~RedisConnection();

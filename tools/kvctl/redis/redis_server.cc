@@ -6,9 +6,10 @@
 #include "absl/strings/str_split.h"
 #include "common/address.h"
 #include "common/backoff.h"
+#include "common/redis_slot.h"
 #include "common/status_macros.h"
 #include "fmt/format.h"
-#include "tools/kvctl/redis/key_names.h"
+#include "tools/kvctl/output/encoding.h"
 #include "tools/kvctl/redis/redis_url.h"
 
 namespace quorate::kvctl {
@@ -79,6 +80,13 @@ RedisServer::RedisServer(RedisOptions options, std::chrono::milliseconds patienc
       tick_(std::move(tick)),
       masters_{options_.address} {}
 
+RedisServer::RedisServer(RedisOptions options, std::chrono::milliseconds patience,
+                         std::vector<std::string> nodes, size_t turn)
+    : options_(std::move(options)), patience_(patience), nodes_(std::move(nodes)), turn_(turn) {
+  options_.address = nodes_[turn_ % nodes_.size()];
+  options_.scans_all_slots = true;
+}
+
 absl::Status RedisServer::Open() {
   ASSIGN_OR_RETURN(RedisConnection* const connection,
                    ConnectionTo(options_.address, options_.database));
@@ -88,7 +96,11 @@ absl::Status RedisServer::Open() {
   if (Info("redis_mode") == "sentinel") {
     return absl::FailedPreconditionError(options_.address + " is a Sentinel; name its master");
   }
-  routes_by_slot_ = Info("cluster_enabled") == "1" && !is_quorate();
+  if (is_quorate()) {
+    options_.scans_all_slots = true;
+    connections_.clear();
+  }
+  routes_by_slot_ = is_cluster() && !is_quorate();
   return routes_by_slot_ ? ReadSlots(options_.address) : absl::OkStatus();
 }
 
@@ -121,6 +133,10 @@ absl::StatusOr<std::vector<RedisReply>> RedisServer::Run(uint32_t database,
     }
     if (std::erase_if(open, [](const Attempt& attempt) { return attempt.is_done; }) > 0) {
       failing_since_.reset();
+    }
+    if (!nodes_.empty() &&
+        std::ranges::any_of(open, [](const Attempt& each) { return each.redirect.empty(); })) {
+      options_.address = nodes_[++turn_ % nodes_.size()];
     }
   }
   return replies;
@@ -174,7 +190,7 @@ void RedisServer::Settle(const std::string& node, std::span<RedisReply> replies,
     reply.text.erase(0, kDiscarded.size());
   }
   if (HasRedisCode(reply, {"MOVED", "ASK"})) {
-    routes_by_slot_ = true;
+    routes_by_slot_ = nodes_.empty();
     attempt.redirect = RedisNodeAddress(reply.text.substr(reply.text.rfind(' ') + 1), node);
     attempt.is_asking = reply.error_code() == "ASK";
   } else if (reply.error_code() == "UNKNOWN") {
@@ -218,6 +234,10 @@ absl::Status RedisServer::CheckUsable(const RedisReply& reply) const {
 
 absl::StatusOr<RedisConnection*> RedisServer::ConnectionTo(const std::string& node,
                                                            uint32_t database) {
+  if (!nodes_.empty() && std::ranges::count(nodes_, node) == 0) {
+    return absl::FailedPreconditionError(
+        fmt::format("a Redis port redirects to {}, which no node announces", Printable(node)));
+  }
   if (connections_.size() > kRedisConnectionsMax) {
     connections_.erase(connections_.begin());
   }
@@ -244,6 +264,7 @@ absl::Status RedisServer::ReadSlots(const std::string& node) {
   const std::vector<RedisCommand> commands = {{"CLUSTER", "SLOTS"}, {"CLUSTER", "NODES"}};
   ASSIGN_OR_RETURN(const auto replies, connection->Pipeline(commands));
   RETURN_IF_ERROR(ErrorOf(replies[0]));
+  RETURN_IF_ERROR(ErrorOf(replies[1]));
   if (replies[0].elements.empty()) {
     return absl::UnavailableError(node + " is in a cluster without slots");
   }
@@ -259,7 +280,8 @@ absl::Status RedisServer::ReadSlots(const std::string& node) {
   constexpr size_t kFirstSlotField = 8;
   for (const auto line : absl::StrSplit(replies[1].text, '\n')) {
     const std::vector<std::string> fields = absl::StrSplit(line, ' ');
-    if (fields.size() >= kFirstSlotField && fields[2].ends_with("master") &&
+    if (fields.size() >= kFirstSlotField &&
+        (fields[2].ends_with("master") || fields[2].ends_with("master,nofailover")) &&
         (fields.size() == kFirstSlotField || fields[kFirstSlotField].starts_with('['))) {
       masters_.insert(RedisNodeAddress(fields[1].substr(0, fields[1].find('@')), node));
     }

@@ -29,14 +29,18 @@ struct RedisRequest {
 // Returns the first error among the replies to a MULTI, and otherwise the reply itself.
 [[nodiscard]] const RedisReply& FirstRedisError(const RedisReply& reply);
 
-// One end of a copy: a Redis, a Redis Cluster or a Quorate keyspace. It routes requests, follows
-// redirects, reconnects and retries. For the main thread.
+// A Redis, a Redis Cluster or a Quorate keyspace, for a copy or the console. It routes requests,
+// follows redirects, reconnects and retries. One thread uses it.
 class RedisServer {
  public:
   // `patience` is how long it retries without any success. `tick` runs before each attempt, and
   // its error ends the call.
   RedisServer(RedisOptions options, std::chrono::milliseconds patience,
               std::function<absl::Status()> tick);
+  // For Quorate, without Open. It connects only to `nodes`, which must not be empty, so that no
+  // redirect takes the credentials elsewhere. It asks the one whose turn it is, until that fails.
+  RedisServer(RedisOptions options, std::chrono::milliseconds patience,
+              std::vector<std::string> nodes, size_t turn);
 
   // Finds out what the server is, without retries. Call it first.
   absl::Status Open();
@@ -56,8 +60,13 @@ class RedisServer {
   void RefreshSlots();
   // The values of RedisRequest::node at which SCAN finds each key once.
   [[nodiscard]] std::set<std::string> masters() const;
+  [[nodiscard]] const std::map<int64_t, std::string>& master_by_last_slot() const {
+    return master_by_last_slot_;
+  }
+  [[nodiscard]] size_t turn() const { return turn_; }
   [[nodiscard]] RedisOptions OptionsFor(const std::string& node, uint32_t database) const;
   [[nodiscard]] bool is_quorate() const { return !Info("quorate_version").empty(); }
+  [[nodiscard]] bool is_cluster() const { return Info("cluster_enabled") == "1"; }
   [[nodiscard]] bool has_stream_counters() const;
   // Servers with the same identity hold the same data. Others may too.
   [[nodiscard]] std::string Identity() const;
@@ -77,9 +86,11 @@ class RedisServer {
   void Settle(const std::string& node, std::span<RedisReply> replies, Attempt& attempt);
   absl::Status PrepareRetry(int retry);
 
-  const RedisOptions options_;
+  RedisOptions options_;
   const std::chrono::milliseconds patience_;
-  const std::function<absl::Status()> tick_;
+  const std::function<absl::Status()> tick_ = absl::OkStatus;
+  const std::vector<std::string> nodes_;  // empty: any
+  size_t turn_ = 0;
   std::string info_;
   // Quorate forwards requests unless it says MOVED, and its other nodes may be out of our reach.
   bool routes_by_slot_ = false;
