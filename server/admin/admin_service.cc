@@ -286,7 +286,7 @@ void NodeAdminService::Handle(const CallContext& call, const kv::v1::ListReplica
             *response.add_replicas() = std::move(status_of);
           }
         }
-        sizes ? sizer_.Add(call.deadline, std::move(response), std::move(reply))
+        sizes ? sizer_.Add(call.deadline, view, std::move(response), std::move(reply))
               : reply(std::move(response));
       });
 }

@@ -5,7 +5,10 @@
 
 #include "common/status_macros.h"
 #include "proto/error_detail.h"
-#include "server/storage/data_store.h"
+#include "proto/keyspace_settings.h"
+#include "server/cluster/state/cluster_view.h"
+#include "server/redis/stored_key.h"
+#include "server/storage/data_store_sizes.h"
 
 namespace quorate {
 namespace {
@@ -15,9 +18,29 @@ absl::StatusOr<ReplicaSample> CountedSizeOf(const DataStore& data, ReplicaId cac
   return ReplicaSample{.keys = meta.cached_keys(), .bytes = meta.cached_bytes(), .exact = true};
 }
 
+absl::StatusOr<ReplicaSample> MeasureReplica(const DataStore& data, const ClusterView& view,
+                                             const kv::v1::ReplicaStatus& replica,
+                                             SampleBounds bounds) {
+  const ReplicaId id(replica.incarnation());
+  const kv::v1::Keyspace* const keyspace = view.keyspace(replica.keyspace());
+  const bool is_redis = keyspace != nullptr && IsRedis(keyspace->policy());
+  bounds.bytes_max /= is_redis ? 2 : 1;
+  // Only a cache's replica has a size already, with its hits and misses.
+  ASSIGN_OR_RETURN(ReplicaSample size,
+                   replica.has_size() ? CountedSizeOf(data, id) : data.Sample(id, bounds));
+  if (is_redis) {  // scripts and the pages of collections are records, but not keys
+    ASSIGN_OR_RETURN(const ReplicaSample users,
+                     SampleKeysBeginningWith(redis::kUserKeyKind, data, id, bounds));
+    size.keys = users.keys;
+    size.exact &= users.exact;
+  }
+  return size;
+}
+
 }  // namespace
 
-void ReplicaSizer::Add(MonotonicTime deadline, kv::v1::ListReplicasResponse response,
+void ReplicaSizer::Add(MonotonicTime deadline, std::shared_ptr<const ClusterView> view,
+                       kv::v1::ListReplicasResponse response,
                        Reply<kv::v1::ListReplicasResponse> reply) {
   if (++answers_ > kAnswersMax) {
     --answers_;
@@ -25,8 +48,10 @@ void ReplicaSizer::Add(MonotonicTime deadline, kv::v1::ListReplicasResponse resp
                     "too many requests for replica sizes are running; try again"));
     return;
   }
-  auto answer = std::make_unique<Answer>(
-      Answer{.deadline = deadline, .response = std::move(response), .reply = std::move(reply)});
+  auto answer = std::make_unique<Answer>(Answer{.deadline = deadline,
+                                                .view = std::move(view),
+                                                .response = std::move(response),
+                                                .reply = std::move(reply)});
   background_->Post([this, answer = std::move(answer)]() mutable { Step(std::move(answer)); });
 }
 
@@ -47,15 +72,11 @@ void ReplicaSizer::Step(std::unique_ptr<Answer> answer) {
   const uint64_t bytes =
       std::clamp(kAllBytes / static_cast<uint64_t>(replicas), kEachBytesMin, kEachBytesMax);
   const bool expires_by_clock = replica.role() == kv::v1::REPLICA_ROLE_OWNER;
-  // Only a cache's replica has a size already, with its hits and misses.
   const auto sample =
-      replica.has_size()
-          ? CountedSizeOf(*data_, ReplicaId(replica.incarnation()))
-          : data_->Sample(
-                ReplicaId(replica.incarnation()),
-                {.bytes_max = bytes,
-                 .deleted_max = bytes / 64,
-                 .now_us = expires_by_clock ? static_cast<uint64_t>(clock_->WallNow()) : 0});
+      MeasureReplica(*data_, *answer->view, replica,
+                     {.bytes_max = bytes,
+                      .deleted_max = bytes / 64,
+                      .now_us = expires_by_clock ? static_cast<uint64_t>(clock_->WallNow()) : 0});
   if (sample.ok()) {
     replica.mutable_size()->set_keys(sample->keys);
     replica.mutable_size()->set_bytes(sample->bytes);

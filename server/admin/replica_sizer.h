@@ -11,6 +11,7 @@
 
 namespace quorate {
 
+class ClusterView;
 class DataStore;
 
 // Measures replicas at a bounded cost. Each background task reads the start of one replica, which
@@ -31,12 +32,13 @@ class ReplicaSizer {
 
   // Adds the replicas' sizes to `response` and replies. Fails with DEADLINE, or with QUEUE_FULL if
   // kAnswersMax responses are already in progress.
-  void Add(MonotonicTime deadline, kv::v1::ListReplicasResponse response,
-           Reply<kv::v1::ListReplicasResponse> reply);
+  void Add(MonotonicTime deadline, std::shared_ptr<const ClusterView> view,
+           kv::v1::ListReplicasResponse response, Reply<kv::v1::ListReplicasResponse> reply);
 
  private:
   struct Answer {
     MonotonicTime deadline;
+    std::shared_ptr<const ClusterView> view;
     kv::v1::ListReplicasResponse response;
     Reply<kv::v1::ListReplicasResponse> reply;
     int next = 0;

@@ -1,10 +1,11 @@
 // DataStore's size estimates and deletion counts.
+#include "server/storage/data_store_sizes.h"
+
 #include <algorithm>
 #include <memory>
 #include <utility>
 
 #include "common/status_macros.h"
-#include "server/storage/data_store.h"
 #include "server/storage/disk_space.h"
 #include "server/storage/key_format.h"
 #include "server/storage/rocks.h"
@@ -75,19 +76,32 @@ absl::StatusOr<ReplicaSample> SampleOfRange(rocksdb::DB* db, const std::string& 
   return sample;
 }
 
-}  // namespace
-
-absl::StatusOr<ReplicaSample> DataStore::Sample(ReplicaId replica,
-                                                const SampleBounds& bounds) const {
-  const std::string begin = DataKey(replica, "");
-  const std::string end = RecordKindEnd(replica, RecordKind::kData);
-  auto first = SampleOfRange(db_.get(), begin, end, bounds, /*backwards=*/false);
+absl::StatusOr<ReplicaSample> SampleFromEitherEnd(rocksdb::DB* db, const std::string& begin,
+                                                  const std::string& end,
+                                                  const SampleBounds& bounds) {
+  auto first = SampleOfRange(db, begin, end, bounds, /*backwards=*/false);
   if (!first.ok() || first->exact || first->keys >= kSampledKeysMin) {
     return first;
   }
   // A queue, or keys by time that expire: what is left is at the other end.
-  auto last = SampleOfRange(db_.get(), begin, end, bounds, /*backwards=*/true);
+  auto last = SampleOfRange(db, begin, end, bounds, /*backwards=*/true);
   return last.ok() && last->keys < first->keys ? first : last;
+}
+
+}  // namespace
+
+absl::StatusOr<ReplicaSample> DataStore::Sample(ReplicaId replica,
+                                                const SampleBounds& bounds) const {
+  return SampleFromEitherEnd(db_.get(), DataKey(replica, ""),
+                             RecordKindEnd(replica, RecordKind::kData), bounds);
+}
+
+absl::StatusOr<ReplicaSample> SampleKeysBeginningWith(char first, const DataStore& data,
+                                                      ReplicaId replica,
+                                                      const SampleBounds& bounds) {
+  const auto next = static_cast<char>(first + 1);
+  return SampleFromEitherEnd(data.rocks(), DataKey(replica, {&first, 1}),
+                             DataKey(replica, {&next, 1}), bounds);
 }
 
 uint64_t DataStore::ApproximateChangeBytes(ReplicaId replica) const {

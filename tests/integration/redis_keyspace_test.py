@@ -1,12 +1,17 @@
 """Keyspaces with --routing redis, as an operator meets them: rules, rights, backups, moves and reports."""
 
+import contextlib
+import http.client
 import json
 import os
 import pathlib
 import re
+import select
+import socket
 import ssl
 import subprocess
 import tempfile
+import urllib.parse
 from typing import Any
 
 import cluster
@@ -52,6 +57,42 @@ class RedisKeyspaceTest(ClusterTest):
     def assert_lease_runs(self, client: Client) -> None:
         self.assertTrue(HOUR_S / 2 < served(client, "TTL", "lease") <= HOUR_S)
 
+    def test_stats_count_pages_and_scripts_only_as_bytes(self) -> None:
+        client = self.start()
+        self.cluster.create_keyspace("cache", "--routing", "redis", "--scripts", "on", "--evict", "lru",
+                                     "--budget", "64MiB", replicas=1)
+        for name in ("redis", "cache"):
+            for words in (("AUTH", name, "-"), ("SELECT", 0), ("SET", "lease", 1), ("SCRIPT", "LOAD", "return 1"),
+                          ("SELECT", 15), ("RPUSH", "list", *[bytes(100)] * 1000)):
+                served(client, *words)
+            size, = self.kvctl(f"keyspace stats {name}").json()["keyspaces"]
+            self.assertEqual((size["keys"], size["exact"], size["bytes"] > 100_000), (2, True, True))
+
+    def test_the_console_follows_no_redirect_to_an_unannounced_address(self) -> None:
+        announced, other = (self.enterContext(socket.create_server(("127.0.0.1", 0))) for _ in range(2))
+        nodes = self.new_cluster(1)
+        nodes.enable_resp()
+        nodes.start_and_init("--advertise-resp", f"127.0.0.1:{announced.getsockname()[1]}")
+        nodes.create_keyspace("redis", "--routing", "redis")
+        console = self.enterContext(subprocess.Popen(nodes.kvctl_command("console"), stdout=subprocess.PIPE))
+        self.addCleanup(console.terminate)
+        url = urllib.parse.urlsplit(json.loads(console.stdout.readline())["url"])
+        page = self.enterContext(contextlib.closing(http.client.HTTPConnection(url.netloc, timeout=PATIENCE_S)))
+
+        def connects() -> bool:
+            page.close()
+            page.request("POST", "/api/redis_get", '{"keyspace": "redis", "database": 0, "key_b64": ""}', {
+                "Authorization": "Bearer " + url.fragment.removeprefix("token="), "Content-Type": "application/json"})
+            return announced in select.select([announced, page.sock], [], [], PATIENCE_S)[0]
+        wait_until(connects, PATIENCE_S, "the port is announced")
+        with announced.accept()[0] as connection:
+            for word, reply in ((b"AUTH", "+OK"), (b"ALL-SLOTS", "+OK"),
+                                (b"TYPE", f"-MOVED 0 127.0.0.1:{other.getsockname()[1]}")):
+                self.assertIn(word, connection.recv(4096))
+                connection.sendall(f"{reply}\r\n".encode())
+            self.assertEqual(select.select([other, page.sock], [], [], PATIENCE_S)[0], [page.sock])
+        self.assertIn(b"no node announces", page.getresponse().read())
+
     def test_native_calls_and_other_shapes_are_refused(self) -> None:
         client = self.start()
         self.cluster.create_keyspace("plain", "--partitions", "1", "--scripts", "off")
@@ -66,7 +107,6 @@ class RedisKeyspaceTest(ClusterTest):
                              ("transact -", [{**put, "keyspace": name} for name in ("plain", "redis")])):
             refused = self.kvctl(words, REFUSED, "\n".join(map(json.dumps, lines)).encode())
             self.assertIn("routing = redis", refused.output + refused.errors, words)
-        self.assertEqual(self.kvctl("keyspace stats redis").json()["keyspaces"][0]["keys"], 1)
         self.kvctl("keyspace alter redis --scripts off --wait")
         self.assertIsInstance(client.call("EVAL", "return 1", 0), Error)
 
