@@ -42,8 +42,8 @@ class RepartitionTest(cluster.ClusterTest):
         self.assertEqual(result.code, code, f"{words}: {result}")
         return result
 
-    def records(self) -> int:
-        return int(self.kvctl("keyspace stats redis").json()["keyspaces"][0]["keys"])
+    def stored_bytes(self) -> int:
+        return int(self.kvctl("keyspace stats redis").json()["keyspaces"][0]["bytes"])
 
     def run_all(self, client: Client, commands: list[tuple[Word, ...]]) -> list[Any]:
         replies = client.pipeline(commands)
@@ -121,7 +121,7 @@ class RepartitionTest(cluster.ClusterTest):
         for load in loads:
             load.result()
         self.assertEqual(client.pipeline([("FLUSHALL",), ("DBSIZE",), ("RANDOMKEY",)]), ["OK", 0, None])
-        wait_until(lambda: self.records() == 0, PATIENCE_S, "no page is left")
+        wait_until(lambda: self.stored_bytes() == 0, PATIENCE_S, "no page is left")
 
     def test_restores_and_clones_may_change_the_partitions_but_not_the_routing(self) -> None:
         before = self.fill(self.start(1))

@@ -212,7 +212,7 @@ absl::StatusOr<std::unique_ptr<RedisConnection>> RedisConnection::Open(
   if (options.database != 0) {
     RETURN_IF_ERROR(call({"SELECT", std::to_string(options.database)}));
   }
-  if (options.scans_all_slots) {
+  if (options.counts_all_slots) {
     RETURN_IF_ERROR(call({"CLIENT", "ALL-SLOTS", "ON"}));
   }
   return self;

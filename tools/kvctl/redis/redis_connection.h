@@ -26,7 +26,7 @@ struct RedisOptions {
   std::string user{};      // empty: AUTH gets only the password
   std::string password{};  // no AUTH is sent if both are empty
   uint32_t database = 0;
-  bool scans_all_slots = false;  // for Quorate: SCAN also covers the slots of other nodes
+  bool counts_all_slots = false;  // for Quorate: DBSIZE also covers the slots of other nodes
   std::chrono::milliseconds timeout{10'000};  // for connecting, and for each silence after it
   size_t reply_bytes_max = size_t{64} << 20;  // for all replies to one call, as held in memory
 };

@@ -84,7 +84,7 @@ RedisServer::RedisServer(RedisOptions options, std::chrono::milliseconds patienc
                          std::vector<std::string> nodes, size_t turn)
     : options_(std::move(options)), patience_(patience), nodes_(std::move(nodes)), turn_(turn) {
   options_.address = nodes_[turn_ % nodes_.size()];
-  options_.scans_all_slots = true;
+  options_.counts_all_slots = true;
 }
 
 absl::Status RedisServer::Open() {
@@ -97,7 +97,7 @@ absl::Status RedisServer::Open() {
     return absl::FailedPreconditionError(options_.address + " is a Sentinel; name its master");
   }
   if (is_quorate()) {
-    options_.scans_all_slots = true;
+    options_.counts_all_slots = true;
     connections_.clear();
   }
   routes_by_slot_ = is_cluster() && !is_quorate();
