@@ -140,6 +140,7 @@ quorate_test(replication_test ONE_THREAD
     testing/status_query_test.cc
     testing/take_over_test.cc
     testing/follower_apply_test.cc
+    testing/replica_space_test.cc
   DEPENDS quorate_replication_testing quorate_raft_testing)
 
 # Real threads.

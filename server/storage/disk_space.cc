@@ -13,6 +13,7 @@
 #include "server/runtime/volume.h"
 #include "server/storage/first_levels.h"
 #include "server/storage/gap_partitioner.h"
+#include "server/storage/key_format.h"
 #include "server/storage/rocks.h"
 #include "server/storage/rocks_metrics.h"
 
@@ -33,6 +34,8 @@ constexpr uint64_t kBlobGarbageBuffers = 32;
 constexpr Duration kSnapshotRetryInterval = std::chrono::minutes(10);
 // A replica lacks room once snapshots were refused for this long, without a gap of half that.
 constexpr Duration kRefusalsLastFrom = std::chrono::seconds(10);
+// A snapshot that fits, but could not be compacted, waits this long for a rebuild in its place.
+constexpr Duration kRebuildAwaitedFor = std::chrono::seconds(30);
 // A value may be in the log's two kinds of files, in the data and in the kept changes at once.
 constexpr int64_t kCopiesOfValue = 4;
 constexpr int64_t kCopiesInData = 2;
@@ -112,6 +115,15 @@ std::vector<std::string> EndsOfPieces(rocksdb::DB* db, const std::string& begin,
 void DeleteStrayFiles(rocksdb::DB* db) {
   db->DisableFileDeletions().PermitUncheckedError();
   db->EnableFileDeletions(/*force=*/false).PermitUncheckedError();
+}
+
+uint64_t FileBytesOf(rocksdb::DB* data, ReplicaId replica) {
+  const std::string begin = ReplicaBegin(replica);
+  const std::string end = ReplicaEnd(replica);
+  const rocksdb::Range range(begin, end);
+  uint64_t bytes = 0;
+  data->GetApproximateSizes(&range, 1, &bytes).PermitUncheckedError();
+  return bytes;
 }
 
 // Unlike a level, it recovers at once: a lock must outlast the dip that a compaction causes.
@@ -446,6 +458,7 @@ absl::Status DiskSpace::CheckSnapshotFits(ReplicaId replica, uint64_t written, u
     return absl::OkStatus();
   }
   const MonotonicTime now = runtime_.clock->Now();
+  const uint64_t replaced = FileBytesOf(stores_[static_cast<size_t>(Store::kData)].db, replica);
   const MutexLock lock(&mutex_);
   std::erase_if(too_large_, [now](const auto& each) { return now >= each.second.second; });
   const auto known = too_large_.find(replica);
@@ -453,11 +466,20 @@ absl::Status DiskSpace::CheckSnapshotFits(ReplicaId replica, uint64_t written, u
       std::max(written + bytes, known == too_large_.end() ? 0 : known->second.first);
   // A small one, such as that of the cluster state, counts like the entries that it stands for.
   const Use use = size <= static_cast<uint64_t>(unit_) ? Use::kFollower : Use::kValue;
-  const uint64_t needed = size - written +
+  // Old data goes only when the snapshot is compacted, which writes all of it again at once.
+  const auto spare = static_cast<uint64_t>((kDiskUnitsForSnapshots - kWatchdogUnitsMax) * unit_);
+  const MonotonicTime waited_if_before = now + kSnapshotRetryInterval - kRebuildAwaitedFor;
+  const bool has_waited = known != too_large_.end() && known->second.second <= waited_if_before;
+  const uint64_t rewritten = std::min(replaced, size) > spare && !has_waited ? size - spare : 0;
+  const uint64_t needed = size - written + rewritten +
                           static_cast<uint64_t>((kUseUnits[static_cast<size_t>(use)] * unit_) +
                                                 memtable_bytes_ + applying_);
   if (space.free_bytes >= needed) {
-    refusals_.erase(replica);
+    if (has_waited) {
+      known->second.second = waited_if_before;  // or a long transfer would have to wait again
+    } else {
+      refusals_.erase(replica);
+    }
     return absl::OkStatus();
   }
   refusals_.try_emplace(replica, now, now).first->second.second = now;

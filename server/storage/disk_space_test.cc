@@ -9,28 +9,20 @@
 #include <vector>
 
 #include "common/testing/manual_loops.h"
-#include "server/runtime/volume.h"
 #include "server/storage/data_store.h"
+#include "server/storage/fake_volume.h"
 #include "server/storage/first_levels.h"
 #include "server/storage/key_format.h"
 #include "server/storage/log_store.h"
+#include "server/storage/replica_snapshot.h"
 #include "server/storage/space_reclaimer.h"
+#include "server/storage/staged_snapshot.h"
 #include "server/storage/test_folder.h"
 
 namespace quorate {
 namespace {
 
-constexpr uint64_t kUnit = DiskUnitFor(0);
-
-// Real files, on a volume whose free space the test sets.
-struct FakeVolume final : rocksdb::EnvWrapper, SizedVolumes {
-  FakeVolume() : EnvWrapper(Default()) {}
-  [[nodiscard]] VolumeSpace SpaceAt(const std::string& /*directory*/) const override {
-    return {.total_bytes = kDiskUnitsInCapacity * kUnit, .free_bytes = free_units * kUnit};
-  }
-
-  std::atomic<uint64_t> free_units = kDiskUnitsInCapacity;
-};
+constexpr uint64_t kUnit = FakeVolume::kUnit;
 
 struct CompactionHook final : rocksdb::EventListener {
   void OnCompactionBegin(rocksdb::DB* /*db*/, const rocksdb::CompactionJobInfo& /*job*/) override {
@@ -48,13 +40,6 @@ class DiskSpaceTest : public testing::Test {
 
   DiskSpaceTest() { space_.Start(log_->rocks(), data_->rocks()); }
 
-  Runtime FakeRuntime() {
-    Runtime runtime;
-    runtime.clock = &time_;
-    runtime.log_writer = runtime.background = &loop_;
-    runtime.env = &volume_;
-    return runtime;
-  }
   void Adjust(rocksdb::Options& options) {
     options.compression = options.bottommost_compression = rocksdb::kNoCompression;
     options.compression_per_level.clear();
@@ -87,7 +72,7 @@ class DiskSpaceTest : public testing::Test {
   ManualLoop loop_{&time_};
   FakeVolume volume_;
   std::shared_ptr<CompactionHook> compactions_ = std::make_shared<CompactionHook>();
-  DiskSpace space_{FakeRuntime(), {.folder = folder_.Sub("")}};
+  DiskSpace space_{volume_.RuntimeWith(&time_, &loop_), {.folder = folder_.Sub("")}};
   std::unique_ptr<LogStore> log_ =
       LogStore::Open({.path = folder_.Sub("log"), .space = &space_}).value();
   std::unique_ptr<DataStore> data_ =
@@ -151,6 +136,43 @@ TEST_F(DiskSpaceTest, AShortageLastsWhileTheRoomHoversAtALimit) {
     SetFreeUnits(limit - 1);
     EXPECT_TRUE(space_.state().lasting) << limit;
   }
+}
+
+TEST_F(DiskSpaceTest, AnInstalledSnapshotCountsAsSpaceThatTheNodeCanUse) {
+  ASSERT_TRUE(data_->rocks()->SetOptions({{"disable_auto_compactions", "true"}}).ok());
+  Write(/*stamp=*/1, /*units=*/8);
+  SetFreeUnits(80);
+  const auto kept_before = static_cast<double>(space_.KeptLogBytesMax());
+  const auto reader = data_->ReadReplica(kReplica).value();
+  const auto staged = data_->StageSnapshot(ReplicaId(8)).value();
+  SnapshotReader::Chunk chunk;
+  while (!chunk.last) {
+    chunk = reader->Next().value();
+    ASSERT_TRUE(staged->Add(chunk.content).ok());
+  }
+  ASSERT_TRUE(staged->Finish(chunk.stream_checksum).ok());
+  ASSERT_TRUE(data_->InstallSnapshot(*staged).ok());
+  SetFreeUnits(80 - 16);
+  EXPECT_NEAR(static_cast<double>(space_.KeptLogBytesMax()), kept_before, kept_before / 100);
+}
+
+TEST_F(DiskSpaceTest, ASnapshotWithoutRoomForItsCompactionFirstWaitsForARebuild) {
+  compactions_->on_begin = [] {};
+  Write(/*stamp=*/1, /*units=*/8);
+  SetFreeUnits(40);
+  EXPECT_TRUE(space_.CheckSnapshotFits(ReplicaId(8), 0, 20 * kUnit).ok()) << "it replaces nothing";
+  EXPECT_TRUE(space_.CheckSnapshotFits(kReplica, 0, 15 * kUnit).ok());
+  EXPECT_FALSE(space_.CheckSnapshotFits(kReplica, 0, 20 * kUnit).ok());
+  for (int second = 0; second < 30; ++second) {
+    EXPECT_FALSE(space_.CheckSnapshotFits(kReplica, 0, 0).ok());
+    time_.RunFor(std::chrono::seconds(1));
+  }
+  EXPECT_TRUE(space_.ReplicasWithoutRoom().contains(kReplica.value()));
+  for (int minute = 0; minute < 20; ++minute) {
+    EXPECT_TRUE(space_.CheckSnapshotFits(kReplica, kUnit, 19 * kUnit).ok());
+    time_.RunFor(std::chrono::minutes(1));
+  }
+  EXPECT_TRUE(space_.ReplicasWithoutRoom().empty());
 }
 
 TEST_F(DiskSpaceTest, ValuesDoNotCountAsKeptChanges) {
@@ -238,6 +260,57 @@ TEST_F(DiskSpaceTest, ABacklogMovesDownInLittleRoomAndNoFileSpansAQueue) {
                 file.largestkey < DataKey(kReplica, "200"));
   }
 }
+
+// A queue on a full disk, whose first pops the reclaimer has just freed. The parameter says whether
+// it is in a Redis keyspace.
+class DrainingQueueTest : public DiskSpaceTest, public testing::WithParamInterface<bool> {
+ protected:
+  void SetUp() override {
+    compactions_->on_begin = [] {};
+    const std::string value(kUnit / 16, 'v');
+    ApplyBatch batch;
+    for (int job = 100; job < 600; ++job) {
+      batch.PutValue(kReplica, std::to_string(job),
+                     {.version = Version::Make(1, 1), .value = value});
+    }
+    internal::v1::ReplicaMeta meta;
+    meta.set_last_effects(GetParam() ? 1 : 0);
+    batch.PutMeta(kReplica, meta);
+    ASSERT_TRUE(data_->Apply(batch).ok());
+    ASSERT_TRUE(space_.Compact(DiskSpace::Store::kData, "", "").ok());
+    SetFreeUnits(15);
+    Delete(100, 150);
+    ASSERT_TRUE(FreesWithin(SpaceReclaimer::kPollInterval));
+  }
+  void Delete(int from, int to, int step = 1) {
+    ApplyBatch batch;
+    for (int job = from; job < to; job += step) {
+      batch.DeleteValue(kReplica, std::to_string(job));
+    }
+    ASSERT_TRUE(data_->Apply(batch).ok());
+  }
+  bool FreesWithin(Duration time) {
+    const uint64_t before = data_->ApproximateBytes(kReplica);
+    time_.RunFor(time);
+    return data_->ApproximateBytes(kReplica) + kUnit < before;
+  }
+
+  SpaceReclaimer reclaimer_{
+      {.clock = &time_, .loop = &loop_, .data = data_.get(), .log = log_.get(), .space = &space_}};
+};
+
+TEST_P(DrainingQueueTest, OnlyRedisPopsShortenTheRest) {
+  Delete(150, 200);
+  EXPECT_EQ(FreesWithin(SpaceReclaimer::kPollInterval / 2), GetParam());
+}
+
+TEST_P(DrainingQueueTest, OnlyRedisPopsPostponeASmallGain) {
+  Delete(205, 600, /*step=*/10);
+  EXPECT_EQ(FreesWithin(std::chrono::seconds(9)), !GetParam());
+  EXPECT_EQ(FreesWithin(std::chrono::seconds(3)), GetParam());
+}
+
+INSTANTIATE_TEST_SUITE_P(RedisOrNot, DrainingQueueTest, testing::Bool());
 
 }  // namespace
 }  // namespace quorate

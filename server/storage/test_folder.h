@@ -13,7 +13,7 @@ namespace quorate {
 class TestFolder {
  public:
   TestFolder() {
-    std::string pattern = testing::TempDir() + "/quorate-storage-XXXXXX";
+    std::string pattern = ::testing::TempDir() + "/quorate-storage-XXXXXX";
     path_ = mkdtemp(pattern.data());
   }
   ~TestFolder() {

@@ -51,12 +51,13 @@ std::string WhyItWaits(NodeId node, bool has_majority) {
       has_majority ? " or a node, or delete data" : ", or bring back the other replicas");
 }
 
-internal::v1::BeginMove RebuildInPlace(const PartitionPlacement& placement, NodeId node) {
+internal::v1::BeginMove RebuildInPlace(const PartitionPlacement& placement,
+                                       const ReplicaRef& replica) {
   internal::v1::BeginMove begin;
   begin.set_group_id(placement.group_id());
   begin.set_placement_epoch(placement.epoch());
-  begin.add_leaving(ReplicaOn(node, placement.replicas())->incarnation());
-  begin.add_to_nodes(node.value());
+  begin.add_leaving(replica.incarnation());
+  begin.add_to_nodes(replica.node_id());
   begin.set_discards(true);
   return begin;
 }
@@ -94,15 +95,16 @@ std::vector<RebuildForSpace> RebuildsForSpace(const internal::v1::ClusterState& 
       // Without fsync, one power loss would leave the others with no majority, for good.
       const bool is_buffered =
           IsBuffered(keyspace.policy()) || IsBuffered(keyspace.change().from());
-      if (growth && !moves && !is_buffered &&
+      // A rebuilt replica needs a second snapshot if the log was truncated during its first.
+      if (growth && (!moves || Rebuilt(placement) == replica) && !is_buffered &&
           nodes.BytesOf(*replica) > uint64_t{kEmptyReplicaBytes} &&
           (!best || *growth < best->first)) {
         best = {*growth, lacking.back()};
+        best->second.rebuild = {.begin = RebuildInPlace(placement, *replica)};
       }
     }
   }
   if (best && room >= 0 && FeatureLevelIn(state) >= kDiscardsFrom) {
-    best->second.rebuild = {.begin = RebuildInPlace(*best->second.placement, node)};
     return {best->second};
   }
   return lacking;

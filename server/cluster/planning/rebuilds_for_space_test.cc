@@ -60,6 +60,18 @@ TEST_F(RebuildsForSpaceTest, ASecondBeginsOnlyIfTheFirstStillLacksRoom) {
   EXPECT_EQ(BeginRebuilds(), std::vector{IncarnationOn(3, 0)});
 }
 
+TEST_F(RebuildsForSpaceTest, ARebuildBeginsAgainIfItsSecondSnapshotDoesNotFit) {
+  ASSERT_EQ(BeginRebuilds(), std::vector{IncarnationOn(3, 1)});
+  const uint64_t rebuilt = Rebuilt(state_.keyspaces(0).partitions(1))->incarnation();
+  Sight(3).without_room = {rebuilt};
+  Sight(3).sizes = std::make_shared<ReplicaBytes>(ReplicaBytes{{rebuilt, uint64_t{30} << 30}});
+  EXPECT_EQ(BeginRebuilds(), std::vector{rebuilt});
+  EXPECT_EQ(
+      std::ranges::count(SpecsOf(state_, NodeId(3)), ReplicaId(rebuilt), &ReplicaSpec::discarded),
+      1);
+  EXPECT_THAT(BeginRebuilds(), ::testing::IsEmpty());
+}
+
 TEST_F(RebuildsForSpaceTest, NothingIsDeletedWithoutAHealthyMajority) {
   Sight(2).without_room = {IncarnationOn(2, 0)};
   Sight(1).damaged = {IncarnationOn(1, 1)};

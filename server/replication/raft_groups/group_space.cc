@@ -1,7 +1,9 @@
 // The methods of Group that keep its writes and its log within the disk's space.
 #include <algorithm>
+#include <span>
 #include <utility>
 
+#include "absl/container/inlined_vector.h"
 #include "server/replication/applying/change_history.h"
 #include "server/replication/applying/command_chunks.h"
 #include "server/replication/applying/command_keys.h"
@@ -111,12 +113,16 @@ uint64_t LargeTouchRate(const ImpairedNodes& nodes, const ReplicaSpec& spec, con
   return bytes / 4;
 }
 
-// It takes a second to truncate a log, or to hear that a follower lacks room. Faster pops would
-// leave that follower in need of a snapshot, which does not fit its disk.
-bool ThrottlePop(DiskSpace& space, const ImpairedNodes& nodes, const ReplicaSpec& spec,
-                 const DiskNeed& need) {
-  return spec.members.size() > 1 && space.NeedsSpace() &&
-         space.Throttle(need.bytes, kPopRateFactor * LargeTouchRate(nodes, spec, need));
+// Returns whether a follower takes no entries now. Its room must not count towards a majority, or a
+// follower without room would commit the writes in its place, until that one is exhausted.
+bool TakesNoEntries(const raft::RaftStatus& status, ReplicaId replica) {
+  const auto it = std::ranges::find(status.followers, replica, &raft::FollowerProgress::replica);
+  return it != status.followers.end() && (it->awaits_snapshot || !it->recently_active);
+}
+
+size_t CountTakingEntries(const raft::RaftStatus& status, std::span<const ReplicaId> replicas) {
+  return static_cast<size_t>(std::ranges::count_if(
+      replicas, [&](ReplicaId each) { return !TakesNoEntries(status, each); }));
 }
 
 // Removes the followers that would hold too much of the log. They get a snapshot instead.
@@ -254,22 +260,25 @@ bool Group::TakeSpace(const raft::Message& message) const {
 
 std::optional<Refusal> Group::WhyNoMajorityFor(const DiskNeed& need, bool expects_space) const {
   const std::vector<ReplicaId>& voters = node_.configuration().voters;
-  size_t with_room = 0;
+  absl::InlinedVector<ReplicaId, 8> with_room;
   size_t freeing = 0;
   NodeId without_room;
   for (const ReplicaId voter : voters) {
     const Impairment impairment = ImpairmentOf(*impaired_, NodeOf(voter));
-    const bool has_room = impairment.HasRoomFor(need);
-    with_room += has_room && !impairment.dead ? 1 : 0;
+    if (!impairment.HasRoomFor(need)) {
+      without_room = NodeOf(voter);
+    } else if (!impairment.dead) {
+      with_room.push_back(voter);
+    }
     freeing += impairment.IsTooFullFor(need) && !impairment.disk.lasting ? 1 : 0;
-    without_room = has_room ? without_room : NodeOf(voter);
   }
   // A copy must not be what fills even one disk.
   const size_t needed = need.stops_at == DiskLevel::kLow ? voters.size() : (voters.size() / 2) + 1;
-  if (without_room.IsZero() || with_room >= needed) {
+  if (without_room.IsZero() || CountTakingEntries(node_.Status(), with_room) >= needed) {
     return std::nullopt;
   }
-  return NoSpaceOn(without_room, /*is_lasting=*/freeing == 0 && !expects_space,
+  return NoSpaceOn(without_room,
+                   /*is_lasting=*/freeing == 0 && !expects_space && with_room.size() < needed,
                    /*takes_deletes=*/!IsExhausted(without_room));
 }
 
@@ -294,14 +303,15 @@ std::optional<Refusal> Group::TakeSpace(const WriteRequest& write) const {
   if (!spec_.owner && !recent_values_.IsComplete() && !KeysRewrittenBy(command).empty()) {
     return LeaderStillApplies();
   }
+  // It takes a second to truncate a log, or to hear that a follower lacks room. Faster writes would
+  // leave that follower in need of a snapshot, which does not fit its disk.
   if (need.touches == TouchRoom::kAny &&
-      (pops ? own.level == DiskLevel::kHasRoom : write.rewritten_bytes > kSmallRewriteBytes) &&
-      WhyNoMajorityFor({.stops_at = DiskLevel::kFull}) &&
-      context_->space->Throttle(need.bytes, LargeTouchRate(*impaired_, spec_, need))) {
+      (pops ? spec_.members.size() > 1 : write.rewritten_bytes > kSmallRewriteBytes) &&
+      ((pops && context_->space->NeedsSpace()) ||
+       WhyNoMajorityFor({.stops_at = DiskLevel::kFull})) &&
+      context_->space->Throttle(
+          need.bytes, (pops ? kPopRateFactor : 1) * LargeTouchRate(*impaired_, spec_, need))) {
     return SlowedForFullDisks(pops ? "writes" : "touches of large values");
-  }
-  if (pops && ThrottlePop(*context_->space, *impaired_, spec_, need)) {
-    return SlowedForFullDisks("writes");
   }
   const std::shared_ptr<void> reserved = ReserveRoomForPops(*context_->space, command);
   const DiskSpace::Fit fit = context_->space->Take(use, need.bytes);

@@ -98,7 +98,8 @@ void TestNode::Start() {
                               .log = log.get(),
                               .writer = writer.get(),
                               .transport = this,
-                              .cluster = &cluster});
+                              .cluster = &cluster,
+                              .space = space});
   host->Listen({this});
   watch = std::make_unique<QuiescenceMonitor>(host.get(), std::chrono::seconds(3));
   ++boot;

@@ -137,6 +137,8 @@ class TestNode final : public ReplicaTransport, public ReplicaListener {
   uint64_t boot = 0;
   // ReplicaHost::Options of the next Start.
   uint64_t power_losses = 0;
+  // ReplicaHost::Parts::space of the next Start.
+  DiskSpace* space = nullptr;
   // Runtime::readers of the next Start.
   size_t readers = 0;
   std::vector<ManualLoop*> reader_loops;
