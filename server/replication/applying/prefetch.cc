@@ -51,7 +51,8 @@ class Prefetch : public std::enable_shared_from_this<Prefetch> {
     first_ = entries.front().index;
     Command scratch;
     for (const raft::Entry& entry : entries) {
-      if (keys_ >= kPrefetchKeysMax) {
+      // Applying pauses at a last chunk, and would then prefetch the later entries again.
+      if (keys_ >= kPrefetchKeysMax || IsLastChunk(entry)) {
         StopBefore(entry.index);
         break;
       }

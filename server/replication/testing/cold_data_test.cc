@@ -271,6 +271,22 @@ TEST_F(ColdDataTest, APrefetchReadsAheadUpToItsLimitOfBytes) {
   EXPECT_EQ(Metric("quorate_prefetches_total"), 2);
 }
 
+TEST_F(ColdDataTest, APrefetchEndsAtAWriteInChunks) {
+  Load(3);
+  node_.host->SetFeatureLevel(kChunksFrom);
+  node_.apply_loop->Pause();
+  ASSERT_TRUE(Waits(cluster_.Write(1, DeleteOf(1))));
+  ASSERT_TRUE(Waits(cluster_.Put(1, {.key = "large", .value = std::string(2 << 20, 'v')})));
+  const auto last = cluster_.Write(1, DeleteOf(3));
+  ASSERT_TRUE(Waits(last));
+  node_.apply_loop->Resume();
+  PrefetchOnce();
+  EXPECT_TRUE(IsCached(1));
+  EXPECT_FALSE(IsCached(3));
+  node_.apply_loop->Resume();
+  EXPECT_TRUE(Release(last).result.existed());
+}
+
 TEST_F(ColdDataTest, RecordsAreLoadedBeforeTheyExpire) {
   Load(30, 5000, /*ttl_ms=*/10'000);
   ASSERT_TRUE(cluster_.scheduler.RunUntil([&] { return Metric("quorate_prefetches_total") > 0; }));
