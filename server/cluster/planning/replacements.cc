@@ -6,6 +6,7 @@
 #include <tuple>
 #include <utility>
 
+#include "proto/keyspace_kind.h"
 #include "server/cluster/planning/move_end.h"
 #include "server/cluster/state/cluster_state_moves.h"
 #include "server/cluster/state/keyspace_policy.h"
@@ -324,11 +325,15 @@ std::vector<Replacement> ReplacementsFor(const ClusterState& state,
     const PartitionPlacement& placement = keyspace.partitions(static_cast<int>(place.second));
     replacements.push_back(MoveChooser(keyspace, placement, nodes).Choose(need));
   }
-  std::sort(replacements.begin(), replacements.end(),
-            [](const Replacement& a, const Replacement& b) {
-              return std::tuple(a.rank, a.keyspace->keyspace_id(), a.placement->partition()) <
-                     std::tuple(b.rank, b.keyspace->keyspace_id(), b.placement->partition());
-            });
+  // No client waits for a hidden keyspace. A quorum partition without a majority of its owners may
+  // refuse requests until it has a new one.
+  std::ranges::sort(replacements, {}, [&nodes](const Replacement& each) {
+    const auto& replicas = each.placement->replicas();
+    const auto is_fit = [&nodes](const ReplicaRef& replica) { return nodes.IsFit(replica); };
+    const bool has_majority = 2 * std::ranges::count_if(replicas, is_fit) > replicas.size();
+    return std::tuple(each.rank, IsHidden(*each.keyspace), has_majority,
+                      each.keyspace->keyspace_id(), each.placement->partition());
+  });
   return replacements;
 }
 

@@ -181,8 +181,10 @@ class Disaster {
                              .trace = [this](const std::string& line) { Trace(line); }});
     const MonotonicTime began = scheduler.Now();
     const MonotonicTime machines_at = began + UniformDuration(random_, {}, kNewMachinesWithin);
+    // After many repartitionings, paced snapshots alone can take the usual time.
+    const Duration allowed = kHealthyWithin * (knobs_.snapshot_rate == 0 ? 1 : 2);
     absl::Status status = follower.LookAndAct();
-    while ((!status.ok() || !lost_.empty()) && scheduler.Now() < began + kHealthyWithin) {
+    while ((!status.ok() || !lost_.empty()) && scheduler.Now() < began + allowed) {
       scheduler.RunFor(std::chrono::milliseconds(500));
       for (; !lost_.empty() && scheduler.Now() >= machines_at; lost_.pop_back()) {
         Trace(fmt::format("machine {} is a new one", lost_.back()));
@@ -193,7 +195,7 @@ class Disaster {
     failures_ = follower.violations();
     if (!status.ok()) {
       failures_.push_back(fmt::format("not healthy after {} s of following advice: {}",
-                                      kHealthyWithin / std::chrono::seconds(1),
+                                      allowed / std::chrono::seconds(1),
                                       std::string(status.message())));
     }
     for (const kv::v1::Keyspace& keyspace : context_.cluster->NewestView()->state().keyspaces()) {
