@@ -433,7 +433,10 @@ void Invariants::OnSend(const Message& message, const LogStorage& disk, const Ha
     CheckVote(message, disk);
   }
   const auto* append = std::get_if<AppendResponse>(&message.body);
-  if (append != nullptr && append->accepted && append->match_index > disk.LastIndex()) {
+  // A slow disk may have written the entries together with a later leader's, which replace them.
+  // The acknowledgement is then as if the network had delayed it.
+  if (append != nullptr && append->accepted && append->match_index > disk.LastIndex() &&
+      disk.TermAt(disk.LastIndex()).value_or(Term()) <= message.term) {
     Fail(fmt::format("durable_promise: {} acknowledges {}, its disk ends at {}",
                      message.from.value(), append->match_index.value(), disk.LastIndex().value()));
   }

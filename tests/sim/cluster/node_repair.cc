@@ -101,8 +101,8 @@ void NodeRepair::LookAt(uint32_t node) {
     up_since_ = scheduler_->Now();
   }
   const HostStats figures = cluster_->node(node)->replica_host()->Stats();
-  if (std::any_of(figures.replicas.begin(), figures.replicas.end(),
-                  [](const ReplicaStats& replica) { return replica.quarantined; })) {
+  const bool is_rebuilding = std::ranges::any_of(figures.replicas, &ReplicaStats::quarantined);
+  if (is_rebuilding) {
     NoteQuarantined();
   }
   if (cluster_->machine(node).paused()) {
@@ -125,6 +125,10 @@ void NodeRepair::LookAt(uint32_t node) {
   const bool is_ignored = self.nonce != newest_boots_[self.disk_id].nonce;
   if (cluster_->damage().undisturbed &&
       (is_ignored || !cluster_->node(node)->readiness().ready())) {
+    if (is_rebuilding && !is_ignored) {
+      waits_for_ = "the replicas to be rebuilt";  // a restart would interrupt their snapshots
+      return;
+    }
     ++started_again_;
     return StartAgain(node);
   }
