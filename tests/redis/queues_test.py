@@ -88,6 +88,7 @@ class FaultsTest(QueueTest):
         self.client = self.enterContext(resp_client.Client(self.port))
         self.sent = dict.fromkeys(PROGRAMS, 0)
         self.entries = 0
+        self.pause_s = 0.02
         self.ids = served.ids_of(self.nodes)
 
     def kvctl(self, *words):
@@ -105,7 +106,7 @@ class FaultsTest(QueueTest):
 
     def feed(self, feeders, stop):
         with resp_client.Client(self.port) as client:
-            while not stop.wait(0.02):
+            while not stop.wait(self.pause_s):
                 self.extend_ledger(client, 1)
                 for name, feeder in feeders.items():
                     if self.sent[name] - client.call("LLEN", f"done:{name}") < OPEN_JOBS_MAX:
@@ -170,10 +171,13 @@ class FaultsTest(QueueTest):
         self.move_replica(first)
         self.let_lead(second)
         self.entries_before_backup = self.entries
+        usual_pause_s, self.pause_s = self.pause_s, 2  # a backup ends only if it is faster than the writes
         backup = pool.submit(self.kvctl, "backup", "create", self.folder / "backup", "--bytes-per-second", "256KiB")
-        cluster.wait_until(lambda: any(self.folder.glob("backup/*")) or backup.done(), PATIENCE_S, "the backup begins")
+        cluster.wait_until(lambda: self.nodes.kvctl_again("backup", "jobs").json()["jobs"] or backup.done(),
+                           PATIENCE_S, "the backup begins")
         self.kill_and_restart(second)
         backup.result()
+        self.pause_s = usual_pause_s
         self.move_replica(second)
         self.let_lead(third)
         self.kill_and_restart(third)

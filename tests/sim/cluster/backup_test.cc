@@ -347,6 +347,27 @@ TEST_F(BackupTest, NoSingleNodesClockDatesASnapshot) {
   }
 }
 
+TEST_F(BackupTest, ABackupWarnsOnlyWhileTheWritesAreFasterThanIt) {
+  WriteKeys("three", 100, std::string(1000, 'v'));
+  std::vector<std::string> notices;
+  SimLink slow(&scheduler_, &client_,
+               {.bytes_per_second = 1000,
+                .notify = [&](auto state, const auto& /*text*/) { notices.emplace_back(state); }});
+  ASSERT_TRUE(kvctl::BackupWriter(&slow, &store_, {.names = {"three"}}).Save().ok());
+  EXPECT_THAT(notices, IsEmpty());
+
+  const MonotonicTime began = scheduler_.Now();
+  int writes = 0;
+  slow.meanwhile = [&] {
+    if (writes < 50 && scheduler_.Now() >= began + writes * kSecond) {
+      ++writes;
+      EXPECT_TRUE(Write("three", "k0", std::string(2000, 'w')).ok());
+    }
+  };
+  ASSERT_TRUE(kvctl::BackupWriter(&slow, &store_, {.names = {"three"}}).Save().ok());
+  EXPECT_EQ(notices, std::vector<std::string>{"behind"});
+}
+
 TEST_F(BackupTest, ProgressIsWrittenAtMostOnceASecond) {
   WriteKeys("three", 100, std::string(200, 'v'));
   SimLink slow(&scheduler_, &client_, {.bytes_per_second = 8000});

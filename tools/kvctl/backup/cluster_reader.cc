@@ -274,6 +274,7 @@ absl::Status ClusterReader::Read(SavedKeyspace* keyspace, const Goal& goal) {
   }
   CallGroup reads(link_, patience());
   absl::Status status;
+  caught_up_at_ = link_->Now();
   while (status.ok() && (!waiting.empty() || reads.running() > 0)) {
     if (erased_.contains(keyspace->keyspace_id()) ||
         link_->Now() >= goal.keys_until.value_or(MonotonicTime::max())) {
@@ -313,6 +314,16 @@ absl::Status ClusterReader::Take(SavedKeyspace* keyspace, int partition, kv::v1:
   }
   if (!keyspace->partitions(partition).keys_done()) {
     keyspace->set_copied_bytes(keyspace->copied_bytes() + bytes);
+  }
+  if (!page.more() || page.cursor().next_key() != keyspace->partitions(partition).next_key()) {
+    caught_up_at_ = link_->Now();
+  } else if (link_->Now() - caught_up_at_ >= kWarnBehindEvery) {
+    caught_up_at_ = link_->Now();
+    link_->options().notify(
+        "behind",
+        fmt::format("the copy has not caught up with the writes to {} for a minute: {}write less",
+                    keyspace->name(),
+                    link_->options().bytes_per_second != 0 ? "raise --bytes-per-second, or " : ""));
   }
   *keyspace->mutable_partitions(partition) = page.cursor();
   records_ += static_cast<uint64_t>(page.records_size());

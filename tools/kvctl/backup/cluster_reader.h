@@ -46,6 +46,7 @@ class ClusterReader {
  private:
   // Far below the hour for which replicas keep changes.
   static constexpr Duration kCatchUpEvery = std::chrono::minutes(5);
+  static constexpr Duration kWarnBehindEvery = std::chrono::minutes(1);
   static constexpr size_t kReadsAtOnce = 4;
   static constexpr int kRoundsMax = 4;
 
@@ -86,6 +87,7 @@ class ClusterReader {
   std::set<uint64_t> dropped_;   // since Begin; they may come back
   std::set<uint64_t> suspects_;  // they may have failed this snapshot or the one before
   absl::Status last_failure_;
+  MonotonicTime caught_up_at_;  // or when the last warning was given
   uint64_t records_ = 0;
   uint64_t bytes_ = 0;
 };
