@@ -484,7 +484,10 @@ absl::Status DiskSpace::CheckSnapshotFits(ReplicaId replica, uint64_t written, u
   }
   refusals_.try_emplace(replica, now, now).first->second.second = now;
   if (written > 0 || size == bytes) {
-    too_large_[replica] = {size + (size / 4), now + kSnapshotRetryInterval};
+    // The margin must not keep out a snapshot that only has to wait.
+    const uint64_t once = needed - rewritten;
+    const uint64_t margin_max = space.free_bytes >= once ? (space.free_bytes - once) / 2 : size;
+    too_large_[replica] = {size + std::min(size / 4, margin_max), now + kSnapshotRetryInterval};
   }
   return absl::UnavailableError(fmt::format(
       "the disk has {} MiB free, and a copy of the replica needs at least {} MiB: add disk space",

@@ -175,6 +175,15 @@ TEST_F(DiskSpaceTest, ASnapshotWithoutRoomForItsCompactionFirstWaitsForARebuild)
   EXPECT_TRUE(space_.ReplicasWithoutRoom().empty());
 }
 
+TEST_F(DiskSpaceTest, ASnapshotThatBarelyFitsOnceIsTakenAfterTheWait) {
+  compactions_->on_begin = [] {};
+  Write(/*stamp=*/1, /*units=*/8);
+  SetFreeUnits(32);
+  EXPECT_FALSE(space_.CheckSnapshotFits(kReplica, 0, 20 * kUnit).ok());
+  time_.RunFor(std::chrono::seconds(30));
+  EXPECT_TRUE(space_.CheckSnapshotFits(kReplica, 0, 20 * kUnit).ok());
+}
+
 TEST_F(DiskSpaceTest, ValuesDoNotCountAsKeptChanges) {
   ApplyBatch batch;
   const std::string value(kUnit, 'v');

@@ -7,6 +7,7 @@
 #include "proto/error_detail.h"
 #include "server/front/resp/error_replies.h"
 #include "server/front/resp/parser.h"
+#include "server/replication/no_space.h"
 
 namespace quorate::resp {
 namespace {
@@ -16,6 +17,13 @@ using internal::v1::ExecuteResponse;
 using internal::v1::REDIS_ACCESS_READ;
 
 constexpr size_t kWindowMin = 16;
+
+// This includes a passing lack of disk space that has outlasted the retries, as during a snapshot.
+bool MayStillDelete(const ExecuteRequest& request, const absl::Status& error) {
+  return request.access() == internal::v1::REDIS_ACCESS_STORE &&
+         (IsOutOfSpace(error) ||
+          DetailOf(error).value_or(kv::v1::ErrorDetail()).field() == kDiskQuota);
+}
 
 }  // namespace
 
@@ -140,11 +148,11 @@ void RequestLane::OnExecuted(const ExecuteRequest& request,
     PutBack(request, 0);
     window_ = static_cast<size_t>(request.commands_size()) / 2;
   } else if (!reads && !half_done &&
-             (IsOutOfSpace(error) || ReasonOf(error) == kv::v1::REASON_NO_GRANT)) {
+             (IsOutOfSpace(error) || MayStillDelete(request, error) ||
+              ReasonOf(error) == kv::v1::REASON_NO_GRANT)) {
     ExecuteRequest lesser = request;
-    const bool may_delete =
-        IsOutOfSpace(error) && request.access() == internal::v1::REDIS_ACCESS_STORE;
-    lesser.set_access(may_delete ? internal::v1::REDIS_ACCESS_WRITE : REDIS_ACCESS_READ);
+    lesser.set_access(MayStillDelete(request, error) ? internal::v1::REDIS_ACCESS_WRITE
+                                                     : REDIS_ACCESS_READ);
     lesser.set_refusal(NotDoneError(error, parts_.client->keyspace));
     requester_.StartTimeout();
     Execute(std::move(lesser));

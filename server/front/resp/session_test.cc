@@ -5,6 +5,7 @@
 #include <gtest/gtest.h>
 
 #include "server/front/resp/test_session.h"
+#include "server/replication/no_space.h"
 
 namespace quorate::resp {
 namespace {
@@ -202,6 +203,15 @@ TEST_F(SessionTest, FullKeyspaceAndMissingGrantFailOnlyTheCommandsConcerned) {
   EXPECT_EQ(allow(internal::v1::REDIS_ACCESS_WRITE, kv::v1::REASON_QUOTA_EXCEEDED), "-OOM :0 $-1");
   EXPECT_EQ(allow(internal::v1::REDIS_ACCESS_READ, kv::v1::REASON_QUOTA_EXCEEDED), "-OOM -OOM $-1");
   EXPECT_EQ(allow(internal::v1::REDIS_ACCESS_READ, kv::v1::REASON_NO_GRANT), "-NOPERM -NOPERM $-1");
+}
+
+TEST_F(SessionTest, ADeleteDoesNotFailWithAValueThatWaitsForDiskSpace) {
+  fault = [](const auto& request) {
+    return request.access() == internal::v1::REDIS_ACCESS_STORE
+               ? NoSpaceError(NodeId(1), /*is_lasting=*/false, /*takes_deletes=*/true)
+               : absl::OkStatus();
+  };
+  EXPECT_EQ(Words("set a 1\ndel a\nget a\n"), "-TRYAGAIN :0 $-1");
 }
 
 TEST_F(SessionTest, ExpireThatDoesNotFitFailsAlone) {
