@@ -11,6 +11,7 @@ namespace {
 constexpr int64_t kBlockedPauseMinMs = 1000;
 constexpr int64_t kBlockedPauseMaxMs = 10'000;
 constexpr uint64_t kBlockedTimeoutMaxMs = uint64_t{1} << 41;  // 70 years, so nothing overflows
+constexpr Duration kFirstAnswerWaitMax = std::chrono::minutes(10);
 
 }  // namespace
 
@@ -34,7 +35,7 @@ MonotonicTime BlockedCommand::Wait(uint64_t timeout_ms) {
   if (!deadline_) {
     deadline_ = timeout_ms == 0 || timeout_ms > kBlockedTimeoutMaxMs
                     ? MonotonicTime::max()
-                    : port_->clock().Now() + std::chrono::milliseconds(timeout_ms);
+                    : began_ + std::chrono::milliseconds(timeout_ms);
   }
   const MonotonicTime due = std::min(*deadline_, next_attempt_);
   SetBlocked(true);
@@ -47,9 +48,15 @@ void BlockedCommand::End(bool with_error) {
 }
 
 void BlockedCommand::Restart() {
+  began_ = port_->clock().Now();
   deadline_.reset();
   ends_with_error_ = false;
   SetBlocked(false);
+}
+
+// Until a leader has found the keys empty, a null at the timeout could be a wrong answer.
+bool BlockedCommand::OutlastsOutage() const {
+  return has_waited() || port_->clock().Now() < began_ + kFirstAnswerWaitMax;
 }
 
 std::string_view BlockedCommand::LastReply() const {

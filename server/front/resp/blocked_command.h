@@ -31,6 +31,8 @@ class BlockedCommand {
 
   [[nodiscard]] bool has_waited() const { return deadline_.has_value(); }
   [[nodiscard]] bool IsAttemptDue() const { return port_->clock().Now() >= next_attempt_; }
+  // Returns whether it should be tried again after the usual timeout of a request.
+  [[nodiscard]] bool OutlastsOutage() const;
   // Returns the reply if the time is up, and otherwise nothing.
   [[nodiscard]] std::string_view LastReply() const;
 
@@ -40,6 +42,7 @@ class BlockedCommand {
   Port* const port_;
   ClientState* const client_;
   internal::v1::RedisWaiter waiter_;
+  MonotonicTime began_ = port_->clock().Now();
   std::optional<MonotonicTime> deadline_;
   MonotonicTime next_attempt_{};
   bool ends_with_error_ = false;

@@ -100,7 +100,7 @@ TEST_F(PipelineTest, NoPopIsRetriedForAClientThatHasLeft) {
   EXPECT_TRUE(session->finished());
 }
 
-TEST_F(PipelineTest, ABlockedClientHearsOfAnOutageOnlyAtItsTimeout) {
+TEST_F(PipelineTest, BlockingCommandsWaitOutAnOutage) {
   Tell("blpop l 30\n");
   Respond(0, Blocks(30'000));
   const auto fail = [this] {
@@ -111,6 +111,15 @@ TEST_F(PipelineTest, ABlockedClientHearsOfAnOutageOnlyAtItsTimeout) {
   for (int i = 0; i < 3; ++i) {
     ASSERT_EQ(fail(), "");
   }
+  EXPECT_EQ(fail(), "*-1\r\n");
+
+  Tell("blpop l 1\n");
+  ASSERT_EQ(fail(), "") << "nobody knows whether the list is empty";
+  time.RunFor(std::chrono::seconds(1));
+  EXPECT_EQ(Respond(requests.size() - 1, Blocks(1000)), "*-1\r\n") << "its time is up already";
+
+  Tell("blpop l 1\n");
+  time.RunFor(std::chrono::minutes(10));
   EXPECT_THAT(fail(), testing::StartsWith("-TRYAGAIN"));
 }
 

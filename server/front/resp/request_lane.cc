@@ -129,19 +129,21 @@ void RequestLane::OnExecuted(const ExecuteRequest& request,
   const bool reads = request.access() == REDIS_ACCESS_READ;
   const bool half_done = !request.cursor().empty() && !is_blocked();
   // An idle worker waits out an outage, since some exit on any error.
-  if (!response.ok() && is_blocked() && blocked_->LastReply().empty() &&
-      !requester_.MayRetry(error)) {
+  if (!response.ok() && request.has_waiter() && request.commands_size() == 1 &&
+      blocked_->OutlastsOutage() && !requester_.MayRetry(error) &&
+      (is_blocked() || !MayStillDelete(request, error))) {
     requester_.StartTimeout();
   }
   if (response.ok()) {
     TakeResponse(request, *response);
   } else if (!reads && OutcomeOf(error) != kv::v1::OUTCOME_NOT_DONE) {
     Fail(error, /*half_done=*/false);  // the node has retried as long as that was safe
+  } else if (is_blocked() &&
+             (requester_.stopped() || (IsTransient(error) && !blocked_->LastReply().empty()))) {
+    PutBack(request, 0);  // the session closes without a reply, or the command times out
   } else if (requester_.MayRetry(error)) {
     requester_.RetryLater(error, [this, again = request]() mutable { Execute(std::move(again)); });
     return;
-  } else if (is_blocked() && requester_.stopped()) {
-    PutBack(request, 0);  // the session closes without a reply
   } else if (IsOutOfSpace(error) && request.access() == internal::v1::REDIS_ACCESS_WRITE &&
              request.commands_size() > 1) {
     // A DEL must not fail because an EXPIRE beside it does not fit.
