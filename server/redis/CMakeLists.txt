@@ -1,5 +1,6 @@
 quorate_library(quorate_redis
-  SOURCES arguments.cc bitmap_commands.cc command.cc command_table.cc expiry.cc expiry_commands.cc glob.cc
+  SOURCES arguments.cc bitfield_commands.cc bitmap_commands.cc
+          command.cc command_table.cc expiry.cc expiry_commands.cc glob.cc
           increments.cc key_commands.cc lcs_commands.cc reply_writer.cc scan_commands.cc scan_options.cc
           publish_commands.cc script_digest.cc
           set_options.cc stored_key.cc string_commands.cc user_key.cc collections/blocking_commands.cc
@@ -11,7 +12,7 @@ quorate_library(quorate_redis
           streams/consumer_group.cc streams/stream.cc streams/stream_claim_commands.cc streams/stream_commands.cc
           streams/stream_group_commands.cc streams/stream_id.cc streams/stream_info_commands.cc
           streams/stream_read.cc streams/stream_replies.cc streams/stream_trim.cc
-  DEPENDS quorate_common quorate_proto_internal OpenSSL::Crypto)
+  DEPENDS quorate_common quorate_proto_internal absl::int128 OpenSSL::Crypto)
 quorate_without_assertions(quorate_redis)
 
 quorate_test(redis_commands_test ONE_THREAD

@@ -15,7 +15,7 @@ namespace {
 
 // The other commands of Redis 7.0, each between spaces.
 constexpr std::string_view kLackingCommands =
-    " acl bgrewriteaof bgsave bitfield bitfield_ro bitop bitpos debug dump failover fcall fcall_ro "
+    " acl bgrewriteaof bgsave bitop bitpos debug dump failover fcall fcall_ro "
     "geoadd geodist geohash geopos georadius georadius_ro georadiusbymember georadiusbymember_ro "
     "geosearch geosearchstore lastsave lolwut migrate monitor pfadd pfcount pfdebug pfmerge "
     "pfselftest psync replconf replicaof restore restore-asking save shutdown slaveof sort "
@@ -115,6 +115,7 @@ std::vector<CommandSpec> AllCommands() {
   add(StringCommands(), "string");
   add(LcsCommands(), "string");
   add(BitmapCommands(), "bitmap");
+  add(BitFieldCommands(), "bitmap");
   add(HashCommands(), "hash");
   add(ListCommands(), "list");
   add(BlockingCommands(), "list");

@@ -11,6 +11,7 @@ namespace quorate::redis {
 
 [[nodiscard]] std::vector<CommandSpec> StringCommands();
 [[nodiscard]] std::vector<CommandSpec> BitmapCommands();
+[[nodiscard]] std::vector<CommandSpec> BitFieldCommands();
 [[nodiscard]] std::vector<CommandSpec> LcsCommands();
 [[nodiscard]] std::vector<CommandSpec> KeyCommands();
 [[nodiscard]] std::vector<CommandSpec> ExpiryCommands();

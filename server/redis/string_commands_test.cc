@@ -51,7 +51,21 @@ TEST_F(StringCommandsTest, ChangesInPlaceKeepTheTtl) {
       {"setrange a 5 zz", ":7"},
       {"setbit a 6 1", ":0"},
       {"getrange a 0 -2", "$6 30.1xz"},
+      {"bitfield a incrby u8 #1 1", "*1 :49"},
       {"pttl a", ":500"},
+  });
+}
+
+TEST_F(StringCommandsTest, BitFieldsWrapSaturateOrFail) {
+  Expect({
+      {"bitfield a get u8 0", "*1 :0"},
+      {"exists a", ":0"},
+      {"bitfield a set i5 6 15 incrby i5 6 1 get u16 0", "*3 :0 :-16 :512"},
+      {"bitfield a overflow sat incrby u16 #1 70000 incrby i5 6 -1", "*2 :65535 :-16"},
+      {"bitfield a overflow fail incrby u16 #1 1 incrby u16 #1 -1", "*2 $-1 :65534"},
+      {"bitfield b set i64 1 9223372036854775807 incrby i64 1 1", "*2 :0 :-9223372036854775808"},
+      {"bitfield_ro a get u16 24", "*1 :65024"},
+      {"bitfield_ro a set u8 0 1", "-ERR BITFIELD_RO only supports the GET subcommand"},
   });
 }
 
@@ -94,7 +108,8 @@ TEST_F(StringCommandsTest, AValueWithItsTypeByteObeysTheLimit) {
   records_.environment.value_bytes_max = 4;
   EXPECT_EQ(Ask("set a 999"), "+OK");
   for (const char* line : {"set a 1000 get", "incr a", "append a 0", "mset a 1 b 1000",
-                           "setrange a 9223372036854775807 xx", "setbit a 4294967295 1"}) {
+                           "setrange a 9223372036854775807 xx", "setbit a 4294967295 1",
+                           "bitfield a set u8 0 1 set u8 4294967295 1"}) {
     EXPECT_THAT(Ask(line), StartsWith("-ERR string exceeds maximum allowed size")) << line;
   }
   EXPECT_EQ(Ask("get a"), "$3 999");

@@ -40,6 +40,9 @@ class SuiteTest(served.ServedTest):
     def test_unit_incr(self):
         self.run_unit("type/incr", passes_min=23)
 
+    def test_unit_bitfield(self):
+        self.run_unit("bitfield", passes_min=16)
+
     def test_unit_hash(self):
         self.run_unit("type/hash", passes_min=70)
 

@@ -1,6 +1,7 @@
-# Uses two of Sidekiq's queues, a scheduled job, a failure and the statistics. See ../queues_test.py.
+# Uses two of Sidekiq's queues, a scheduled job, a failure, statistics and metrics. See ../queues_test.py.
 require "sidekiq"
 require "sidekiq/api"
+require "sidekiq/metrics/query"
 require "timeout"
 
 class Record
@@ -25,6 +26,7 @@ def features
   Record.perform_bulk((1..20).zip)
   Timeout.timeout(300) do
     sleep 0.2 until done == [*0..20] && Sidekiq::Stats.new.retry_size == 1 && Sidekiq::ProcessSet.new.count == 1
+    sleep 0.2 until Sidekiq::Metrics::Query.new.for_job("Record").job_results["Record"].hist.values.flatten.sum > 0
   end
 end
 
