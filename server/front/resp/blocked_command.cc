@@ -11,7 +11,8 @@ namespace {
 constexpr int64_t kBlockedPauseMinMs = 1000;
 constexpr int64_t kBlockedPauseMaxMs = 10'000;
 constexpr uint64_t kBlockedTimeoutMaxMs = uint64_t{1} << 41;  // 70 years, so nothing overflows
-constexpr Duration kFirstAnswerWaitMax = std::chrono::minutes(10);
+// Sidekiq stops reading 3 s after the timeout but stays connected, so a later pop would be lost.
+constexpr Duration kLateAttemptMax = std::chrono::seconds(2);
 
 }  // namespace
 
@@ -54,9 +55,10 @@ void BlockedCommand::Restart() {
   SetBlocked(false);
 }
 
-// Until a leader has found the keys empty, a null at the timeout could be a wrong answer.
-bool BlockedCommand::OutlastsOutage() const {
-  return has_waited() || port_->clock().Now() < began_ + kFirstAnswerWaitMax;
+Duration BlockedCommand::AttemptTimeMax() const {
+  const MonotonicTime now = port_->clock().Now();
+  const MonotonicTime deadline = std::max(now, deadline_.value_or(MonotonicTime::max()));
+  return deadline == MonotonicTime::max() ? Duration::max() : deadline - now + kLateAttemptMax;
 }
 
 std::string_view BlockedCommand::LastReply() const {

@@ -21,7 +21,7 @@ class BlockedCommand {
 
   // Returns the waiter for the request.
   [[nodiscard]] internal::v1::RedisWaiter BeginAttempt();
-  // Takes an attempt that found nothing. Returns when the next one or the timeout is due.
+  // Takes an attempt that popped nothing. Returns when the next one or the timeout is due.
   MonotonicTime Wait(uint64_t timeout_ms);
   void Wake() { next_attempt_ = {}; }
   // CLIENT UNBLOCK: the command ends as soon as no attempt is in flight.
@@ -31,8 +31,8 @@ class BlockedCommand {
 
   [[nodiscard]] bool has_waited() const { return deadline_.has_value(); }
   [[nodiscard]] bool IsAttemptDue() const { return port_->clock().Now() >= next_attempt_; }
-  // Returns whether it should be tried again after the usual timeout of a request.
-  [[nodiscard]] bool OutlastsOutage() const;
+  // Returns how long an attempt that begins now may search for a leader.
+  [[nodiscard]] Duration AttemptTimeMax() const;
   // Returns the reply if the time is up, and otherwise nothing.
   [[nodiscard]] std::string_view LastReply() const;
 

@@ -113,14 +113,30 @@ TEST_F(PipelineTest, BlockingCommandsWaitOutAnOutage) {
   }
   EXPECT_EQ(fail(), "*-1\r\n");
 
-  Tell("blpop l 1\n");
-  ASSERT_EQ(fail(), "") << "nobody knows whether the list is empty";
-  time.RunFor(std::chrono::seconds(1));
-  EXPECT_EQ(Respond(requests.size() - 1, Blocks(1000)), "*-1\r\n") << "its time is up already";
-
-  Tell("blpop l 1\n");
-  time.RunFor(std::chrono::minutes(10));
+  for (const char* pop : {"blpop l 10\n", "blmpop 10 1 l left count 99\n"}) {
+    Tell(pop);
+    ASSERT_EQ(fail(), "");
+    EXPECT_EQ(fail(), "*-1\r\n");
+  }
+  Tell("xread block 10 streams s 0\n");
   EXPECT_THAT(fail(), testing::StartsWith("-TRYAGAIN"));
+}
+
+TEST_F(PipelineTest, NoPopBeginsLongAfterItsTimeout) {
+  Tell("brpop l 2\n");
+  time.RunFor(std::chrono::seconds(4));
+  EXPECT_EQ(Respond(0, Blocks(2000)), "*-1\r\n");
+
+  const MonotonicTime began = time.Now();
+  Tell("brpop l 2\n");
+  Respond(1, Blocks(2000));
+  MonotonicTime deadline;
+  service.execute = [&](const auto& call, const auto&, auto reply) {
+    deadline = call.deadline;
+    open.push_back(std::move(reply));
+  };
+  time.RunFor(std::chrono::seconds(1));
+  EXPECT_EQ(deadline - began, std::chrono::seconds(4));
 }
 
 TEST_F(PipelineTest, ACommandThatHasBegunGoesOnAlone) {

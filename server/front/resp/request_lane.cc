@@ -7,6 +7,7 @@
 #include "proto/error_detail.h"
 #include "server/front/resp/error_replies.h"
 #include "server/front/resp/parser.h"
+#include "server/redis/collections/blocking_commands.h"
 #include "server/replication/no_space.h"
 
 namespace quorate::resp {
@@ -100,7 +101,7 @@ void RequestLane::SendRequest() {
     rest.AddAllocated(request.mutable_commands()->ReleaseLast());
   }
   std::reverse(rest.pointer_begin(), rest.pointer_end());
-  requester_.StartTimeout();
+  requester_.StartTimeout(is_blocked() ? blocked_->AttemptTimeMax() : Duration::max());
   Execute(std::move(request));
 }
 
@@ -117,6 +118,18 @@ void RequestLane::Execute(ExecuteRequest request) {
   requester_.Send(std::move(request), writes, std::bind_front(&RequestLane::OnExecuted, this));
 }
 
+// Some idle workers exit on any error. So a pop that finds no leader blocks until its timeout.
+void RequestLane::WaitOutOutage(const ExecuteRequest& request) {
+  if (request.has_waiter() && request.commands_size() == 1 && !requester_.stopped()) {
+    if (const auto timeout_ms = redis::PopTimeoutMsOf(request.commands(0))) {
+      blocked_->Wait(*timeout_ms);
+    }
+  }
+  if (is_blocked()) {
+    requester_.StartTimeout(blocked_->AttemptTimeMax());
+  }
+}
+
 // The service may still read `request`, so what is sent again is a copy.
 void RequestLane::OnExecuted(const ExecuteRequest& request,
                              absl::StatusOr<ExecuteResponse> response) {
@@ -128,11 +141,8 @@ void RequestLane::OnExecuted(const ExecuteRequest& request,
   const absl::Status& error = response.status();
   const bool reads = request.access() == REDIS_ACCESS_READ;
   const bool half_done = !request.cursor().empty() && !is_blocked();
-  // An idle worker waits out an outage, since some exit on any error.
-  if (!response.ok() && request.has_waiter() && request.commands_size() == 1 &&
-      blocked_->OutlastsOutage() && !requester_.MayRetry(error) &&
-      (is_blocked() || !MayStillDelete(request, error))) {
-    requester_.StartTimeout();
+  if (!response.ok() && IsTransient(error) && !half_done && !requester_.MayRetry(error)) {
+    WaitOutOutage(request);
   }
   if (response.ok()) {
     TakeResponse(request, *response);

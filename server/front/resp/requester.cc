@@ -49,8 +49,8 @@ void Requester::Mailbox::Post(Task task) {
   }
 }
 
-void Requester::StartTimeout() {
-  deadline_ = port_->clock().Now() + kTimeoutDefault;
+void Requester::StartTimeout(Duration most) {
+  deadline_ = port_->clock().Now() + std::min<Duration>(most, kTimeoutDefault);
   retries_ = 0;
 }
 

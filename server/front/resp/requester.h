@@ -29,7 +29,7 @@ class Requester {
   Requester& operator=(const Requester&) = delete;
 
   // Starts the time within which a request and its retries must succeed.
-  void StartTimeout();
+  void StartTimeout(Duration most = Duration::max());
   template <class Request>
   void Send(Request request, bool writes, std::type_identity_t<Done<Request>> done) {
     EntryMethod method = std::is_same_v<Request, internal::v1::ExecuteRequest>

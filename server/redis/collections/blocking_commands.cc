@@ -1,5 +1,7 @@
 // The blocking pops. Each runs a plain pop on the first key that has elements. If none has, it
 // leaves a cursor, and the client's node runs it again later.
+#include "server/redis/collections/blocking_commands.h"
+
 #include <cmath>
 #include <string>
 #include <string_view>
@@ -101,6 +103,14 @@ absl::Status BlockingMove(const Call& call) {
 }
 
 }  // namespace
+
+std::optional<uint64_t> PopTimeoutMsOf(const internal::v1::RedisCommand& command) {
+  const CommandSpec& spec = *FindCommand(command.arguments(0));
+  const auto timeout_ms = ParsePopTimeoutMs(
+      command.arguments(spec.keys.count_at != 0 ? 1 : command.arguments_size() - 1));
+  return timeout_ms.ok() && !spec.Has(CommandSpec::kNamesStreams) ? std::optional(*timeout_ms)
+                                                                  : std::nullopt;
+}
 
 std::vector<CommandSpec> BlockingCommands() {
   constexpr CommandSpec::Keys kListed{1, -2, 1};
