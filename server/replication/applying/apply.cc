@@ -168,6 +168,7 @@ void Applier::Turn(std::vector<ApplyWork> work, raft::LogIndex prefetched) {
   }
   std::erase_if(work, [](const ApplyWork& share) { return share.replica == nullptr; });
   for (const ReplicaId replica : std::exchange(postponed_, {})) {
+    waiting_.at(replica).prefetched = prefetched;
     if (waiting_.at(replica).for_space) {
       RetryForSpace(replica);
       continue;
@@ -218,7 +219,7 @@ void Applier::Postpone(ApplyWork& work, ptrdiff_t entries, ptrdiff_t writes, boo
 
 void Applier::Resume(ReplicaId replica, raft::LogIndex prefetched) {
   Waiting waiting = std::move(waiting_.extract(replica).mapped());
-  Turn(std::move(waiting.work), prefetched);
+  Turn(std::move(waiting.work), std::max(prefetched, waiting.prefetched));
   if (waiting.removal) {
     RemoveAfterWork(replica, std::move(waiting.removal));
   }

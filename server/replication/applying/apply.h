@@ -68,6 +68,7 @@ class Applier : public std::enable_shared_from_this<Applier> {
   struct Waiting {
     std::vector<ApplyWork> work{};  // starts with the entry that missed
     absl::AnyInvocable<void()> removal{};
+    raft::LogIndex prefetched{};  // before this pause
     bool for_space = false;
   };
   using Notices =

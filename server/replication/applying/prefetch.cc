@@ -51,8 +51,7 @@ class Prefetch : public std::enable_shared_from_this<Prefetch> {
     first_ = entries.front().index;
     Command scratch;
     for (const raft::Entry& entry : entries) {
-      // Applying pauses at a last chunk, and would then prefetch the later entries again.
-      if (keys_ >= kPrefetchKeysMax || IsLastChunk(entry)) {
+      if (keys_ >= kPrefetchKeysMax) {
         StopBefore(entry.index);
         break;
       }

@@ -271,7 +271,8 @@ TEST_F(ColdDataTest, APrefetchReadsAheadUpToItsLimitOfBytes) {
   EXPECT_EQ(Metric("quorate_prefetches_total"), 2);
 }
 
-TEST_F(ColdDataTest, APrefetchEndsAtAWriteInChunks) {
+TEST_F(ColdDataTest, APrefetchOutlastsAWriteInChunks) {
+  node_.data_cache_bytes = 1;
   Load(3);
   node_.host->SetFeatureLevel(kChunksFrom);
   node_.apply_loop->Pause();
@@ -280,11 +281,8 @@ TEST_F(ColdDataTest, APrefetchEndsAtAWriteInChunks) {
   const auto last = cluster_.Write(1, DeleteOf(3));
   ASSERT_TRUE(Waits(last));
   node_.apply_loop->Resume();
-  PrefetchOnce();
-  EXPECT_TRUE(IsCached(1));
-  EXPECT_FALSE(IsCached(3));
-  node_.apply_loop->Resume();
   EXPECT_TRUE(Release(last).result.existed());
+  EXPECT_EQ(Metric("quorate_prefetches_total"), 1);
 }
 
 TEST_F(ColdDataTest, RecordsAreLoadedBeforeTheyExpire) {

@@ -82,7 +82,9 @@ void TestNode::Start() {
   StoreOptions options;
   options.path = "/node/data";
   options.env = env_.get();
-  auto opened_data = DataStore::Open(options);
+  StoreOptions data_options = options;
+  data_options.cache_bytes = data_cache_bytes;
+  auto opened_data = DataStore::Open(data_options);
   QUORATE_CHECK(opened_data.ok()) << opened_data.status().ToString();
   data = *std::move(opened_data);
   options.path = "/node/log";

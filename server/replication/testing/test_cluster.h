@@ -141,6 +141,7 @@ class TestNode final : public ReplicaTransport, public ReplicaListener {
   DiskSpace* space = nullptr;
   // Runtime::readers of the next Start.
   size_t readers = 0;
+  size_t data_cache_bytes = StoreOptions().cache_bytes;
   std::vector<ManualLoop*> reader_loops;
   ManualLoop* log_loop = nullptr;
   ManualLoop* apply_loop = nullptr;
