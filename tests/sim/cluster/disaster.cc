@@ -11,6 +11,7 @@
 
 #include "proto/keyspace_settings.h"
 #include "tests/sim/cluster/advice_follower.h"
+#include "tests/sim/cluster/snapshot_delay.h"
 
 namespace quorate::sim {
 namespace {
@@ -19,7 +20,7 @@ constexpr size_t kMarkers = 12;
 // The operator comes to look when the nodes have noticed, and new machines take a while.
 constexpr Duration kNoticedWithin = std::chrono::seconds(5);
 constexpr Duration kNewMachinesWithin = std::chrono::seconds(20);
-constexpr Duration kHealthyWithin = std::chrono::seconds(120);
+constexpr auto kHealthyWithin = std::chrono::seconds(120);
 
 // One run's.
 class Disaster {
@@ -181,10 +182,10 @@ class Disaster {
                              .trace = [this](const std::string& line) { Trace(line); }});
     const MonotonicTime began = scheduler.Now();
     const MonotonicTime machines_at = began + UniformDuration(random_, {}, kNewMachinesWithin);
-    // After many repartitionings, paced snapshots alone can take the usual time.
-    const Duration allowed = kHealthyWithin * (knobs_.snapshot_rate == 0 ? 1 : 2);
+    const SnapshotDelay delay(context_.cluster, knobs_.snapshot_rate);
+    const auto allowed = [&delay] { return kHealthyWithin + delay.AtMost(kHealthyWithin); };
     absl::Status status = follower.LookAndAct();
-    while ((!status.ok() || !lost_.empty()) && scheduler.Now() < began + allowed) {
+    while ((!status.ok() || !lost_.empty()) && scheduler.Now() < began + allowed()) {
       scheduler.RunFor(std::chrono::milliseconds(500));
       for (; !lost_.empty() && scheduler.Now() >= machines_at; lost_.pop_back()) {
         Trace(fmt::format("machine {} is a new one", lost_.back()));
@@ -195,8 +196,7 @@ class Disaster {
     failures_ = follower.violations();
     if (!status.ok()) {
       failures_.push_back(fmt::format("not healthy after {} s of following advice: {}",
-                                      allowed / std::chrono::seconds(1),
-                                      std::string(status.message())));
+                                      allowed().count(), std::string(status.message())));
     }
     for (const kv::v1::Keyspace& keyspace : context_.cluster->NewestView()->state().keyspaces()) {
       if (status.ok() && KindOf(keyspace) == KeyspaceKind::kRestoring) {

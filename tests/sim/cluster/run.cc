@@ -16,6 +16,7 @@
 #include "tests/sim/cluster/plan_words.h"
 #include "tests/sim/cluster/raft_observer.h"
 #include "tests/sim/cluster/run_floors.h"
+#include "tests/sim/cluster/snapshot_delay.h"
 #include "tests/sim/workloads/workload.h"
 
 namespace quorate::sim {
@@ -322,14 +323,8 @@ class Runner {
     AdviceFollower follower(&terminal_, &cluster_,
                             {.trace = [this](const std::string& line) { trace_.Note(line); }});
     const auto is_idle = [this] { return AllIdle(); };
-    const auto sent = [this] { return cluster_.Sum("quorate_snapshot_sent_bytes_total"); };
-    const auto sent_before = sent();
-    // A drawn rate limit may hold snapshots back. The cap catches one that is sent for ever.
-    const auto throttled = [&] {
-      const uint64_t rate = plan_.knobs.snapshot_rate;
-      const auto bytes = static_cast<uint64_t>(std::max(sent(), sent_before) - sent_before);
-      return seconds(rate == 0 ? 0 : std::min<uint64_t>(bytes / rate, 120));
-    };
+    const SnapshotDelay delay(&cluster_, plan_.knobs.snapshot_rate);
+    const auto throttled = [&delay] { return delay.AtMost(seconds(120)); };
     while (!RunUntil(is_idle, seconds(10)) && Fine() &&
            scheduler_.Now() < idle_at + seconds(60) + throttled()) {
       trace_.Note(fmt::format("the rate limit has cost snapshots {} s", throttled().count()));
@@ -349,8 +344,7 @@ class Runner {
   // next look comes within 3, and what is written after the first look of a DigestTracker is left
   // to a second one, of 4.5 each. A plan that paces snapshots adds the time that their bytes need.
   void AwaitAgreement() {
-    const auto sent = [this] { return cluster_.Sum("quorate_snapshot_sent_bytes_total"); };
-    const uint64_t sent_before = sent();
+    const SnapshotDelay delay(&cluster_, plan_.knobs.snapshot_rate);
     seconds allowed(10);
     std::string missing = "never asked";
     while (scheduler_.Now() < healed_at_ + allowed && Fine()) {
@@ -365,11 +359,7 @@ class Runner {
       if (missing.empty()) {
         return;
       }
-      allowed = seconds(agreement.waits_for_repair ? 17 : 10);
-      if (const uint64_t rate = plan_.knobs.snapshot_rate; rate > 0) {
-        // With a limit, so that snapshots that are repeated for ever still fail the run.
-        allowed += seconds(std::min<uint64_t>((sent() - sent_before) / rate, 30));
-      }
+      allowed = seconds(agreement.waits_for_repair ? 17 : 10) + delay.AtMost(seconds(30));
       scheduler_.RunFor(milliseconds(250));
     }
     if (Fine()) {
