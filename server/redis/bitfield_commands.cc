@@ -6,6 +6,7 @@
 
 #include "absl/numeric/int128.h"
 #include "common/status_macros.h"
+#include "server/redis/bits.h"
 #include "server/redis/handlers.h"
 #include "server/redis/user_key.h"
 
@@ -45,13 +46,10 @@ absl::StatusOr<BitField> ParseBitField(Arguments words) {
         "ERR Invalid bitfield type. Use something like i16 u8. Note that u64 is not supported but "
         "i64 is.");
   }
-  const bool counts_fields = words[1].starts_with('#');
-  const int64_t unit = counts_fields ? width : 1;
-  const int64_t offset = ParseInteger(words[1].substr(counts_fields ? 1 : 0)).value_or(-1);
-  if (offset < 0 || offset > UINT32_MAX / unit) {
-    return CommandError("ERR bit offset is not an integer or out of range");
-  }
-  return BitField{is_signed, static_cast<int>(width), static_cast<uint64_t>(offset * unit)};
+  ASSIGN_OR_RETURN(const uint64_t offset, words[1].starts_with('#')
+                                              ? ParseBitOffset(words[1].substr(1), width)
+                                              : ParseBitOffset(words[1]));
+  return BitField{is_signed, static_cast<int>(width), offset};
 }
 
 absl::StatusOr<std::vector<FieldOperation>> ParseFieldOperations(Arguments words) {
@@ -88,8 +86,7 @@ absl::StatusOr<std::vector<FieldOperation>> ParseFieldOperations(Arguments words
 int64_t ReadBitField(std::string_view bytes, const BitField& field) {
   uint64_t bits = 0;
   for (uint64_t i = field.offset; i < field.end(); ++i) {
-    const bool is_set = i / 8 < bytes.size() && (bytes[i / 8] & (0x80 >> (i % 8))) != 0;
-    bits = (bits << 1) | (is_set ? 1 : 0);
+    bits = (bits << 1) | static_cast<uint64_t>(BitAt(bytes, i));
   }
   return field.Wrap(bits);
 }

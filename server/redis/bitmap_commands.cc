@@ -4,24 +4,12 @@
 #include <vector>
 
 #include "common/status_macros.h"
+#include "server/redis/bits.h"
 #include "server/redis/handlers.h"
 #include "server/redis/user_key.h"
 
 namespace quorate::redis {
 namespace {
-
-absl::StatusOr<uint64_t> ParseBitOffset(std::string_view text) {
-  const int64_t offset = ParseInteger(text).value_or(-1);
-  if (offset < 0 || offset > UINT32_MAX) {
-    return CommandError("ERR bit offset is not an integer or out of range");
-  }
-  return offset;
-}
-
-// Bit 0 is the highest of the first byte.
-int BitAt(std::string_view bytes, uint64_t offset) {
-  return offset / 8 < bytes.size() ? (bytes[offset / 8] >> (7 - offset % 8)) & 1 : 0;
-}
 
 absl::Status GetBit(const Call& call) {
   ASSIGN_OR_RETURN(const uint64_t offset, ParseBitOffset(call.arguments[2]));

@@ -77,6 +77,9 @@ class MoveChooser {
       result_.why_not = need.why_unplaced;
     }
     result_.copies = need.lacking.size() + need.leaving.size();
+    const auto& replicas = result_.placement->replicas();
+    const auto is_fit = [this](const ReplicaRef& replica) { return nodes_.IsFit(replica); };
+    result_.has_majority = 2 * std::ranges::count_if(replicas, is_fit) > replicas.size();
     return std::move(result_);
   }
 
@@ -327,11 +330,8 @@ std::vector<Replacement> ReplacementsFor(const ClusterState& state,
   }
   // No client waits for a hidden keyspace. A quorum partition without a majority of its owners may
   // refuse requests until it has a new one.
-  std::ranges::sort(replacements, {}, [&nodes](const Replacement& each) {
-    const auto& replicas = each.placement->replicas();
-    const auto is_fit = [&nodes](const ReplicaRef& replica) { return nodes.IsFit(replica); };
-    const bool has_majority = 2 * std::ranges::count_if(replicas, is_fit) > replicas.size();
-    return std::tuple(each.rank, IsHidden(*each.keyspace), has_majority,
+  std::ranges::sort(replacements, {}, [](const Replacement& each) {
+    return std::tuple(each.rank, IsHidden(*each.keyspace), each.has_majority,
                       each.keyspace->keyspace_id(), each.placement->partition());
   });
   return replacements;

@@ -27,6 +27,7 @@ struct Replacement {
   std::string why_not{};
   // 0 if a replica is missing or unavailable, 1 if it still serves, 2 if it is only badly placed.
   int rank = 0;
+  bool has_majority = false;  // most of its replicas are fit
   // How many replicas this move and the partition's later ones will copy.
   size_t copies = 0;
 };
