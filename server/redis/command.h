@@ -60,6 +60,7 @@ struct Environment {
   // As in the ExecuteRequest.
   internal::v1::RedisAccess access = internal::v1::REDIS_ACCESS_STORE;
   std::string_view refusal{};
+  bool may_have_left = false;       // the client, so a blocking pop takes no element
   ScriptRunner* scripts = nullptr;  // null: scripts are off
   // RunCommand sets these.
   int64_t* steps_left = nullptr;

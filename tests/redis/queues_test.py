@@ -10,6 +10,7 @@ import pathlib
 import shutil
 import subprocess
 import threading
+import time
 
 import children
 import cluster
@@ -74,6 +75,46 @@ class FeaturesTest(QueueTest):
             self.start(*command)
         for process in [self.start(*command, "features") for command in PROGRAMS.values()]:
             self.finish(process)
+
+
+class OutageTest(QueueTest):
+
+    def test_idle_workers_and_a_busy_sidekiq_outlast_a_lost_majority(self):
+        """Sidekiq has the timeout that the manual advises."""
+        if self.real:
+            self.skipTest("it needs a cluster")
+        client = self.enterContext(resp_client.Client(self.port))
+
+        def feed(name, jobs):
+            feeder = self.start(*PROGRAMS[name], "feed")
+            feeder.stdin.writelines(b"%d\n" % job for job in jobs)
+            self.finish(feeder)
+
+        def wait_for(name, count):
+            cluster.wait_until(lambda: client.call("LLEN", f"done:{name}") >= count, PATIENCE_S, f"{name} runs jobs")
+
+        idle = sorted(PROGRAMS.keys() - {"sidekiq"})
+        for name in idle:
+            self.start(*WORKERS[name])
+            feed(name, [0])
+            wait_for(name, 1)
+        backlog = range(3000)
+        feed("sidekiq", backlog)
+        self.start("env", "PATIENT=1", *WORKERS["sidekiq"])
+        wait_for("sidekiq", 1)
+        others = [node for node in self.nodes.nodes if node is not self.follower]
+        for node in others:
+            node.kill()
+        time.sleep(15)  # longer than the libraries' timeouts
+        for node in others:
+            node.start(*served.FLAGS)
+        for node in self.nodes.nodes:
+            node.wait_ready()
+        for name in idle:
+            feed(name, [1])
+            wait_for(name, 2)
+        cluster.wait_until(lambda: set(map(int, client.call("LRANGE", "done:sidekiq", 0, -1))) == set(backlog),
+                           PATIENCE_S, "Sidekiq has run every job")
 
 
 class FaultsTest(QueueTest):

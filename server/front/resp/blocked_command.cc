@@ -32,24 +32,25 @@ internal::v1::RedisWaiter BlockedCommand::BeginAttempt() {
   return waiter_;
 }
 
-MonotonicTime BlockedCommand::Wait(uint64_t timeout_ms) {
+void BlockedCommand::StartTimeout(uint64_t timeout_ms) {
   if (!deadline_) {
     deadline_ = timeout_ms == 0 || timeout_ms > kBlockedTimeoutMaxMs
                     ? MonotonicTime::max()
-                    : began_ + std::chrono::milliseconds(timeout_ms);
+                    : port_->clock().Now() + std::chrono::milliseconds(timeout_ms);
   }
-  const MonotonicTime due = std::min(*deadline_, next_attempt_);
+}
+
+MonotonicTime BlockedCommand::Wait() {
   SetBlocked(true);
-  return due;
+  return std::min(deadline_.value_or(MonotonicTime::max()), next_attempt_);
 }
 
 void BlockedCommand::End(bool with_error) {
-  deadline_ = MonotonicTime::min();
+  deadline_ = port_->clock().Now();
   ends_with_error_ = with_error;
 }
 
 void BlockedCommand::Restart() {
-  began_ = port_->clock().Now();
   deadline_.reset();
   ends_with_error_ = false;
   SetBlocked(false);
@@ -57,7 +58,7 @@ void BlockedCommand::Restart() {
 
 Duration BlockedCommand::AttemptTimeMax() const {
   const MonotonicTime now = port_->clock().Now();
-  const MonotonicTime deadline = std::max(now, deadline_.value_or(MonotonicTime::max()));
+  const MonotonicTime deadline = deadline_.value_or(MonotonicTime::max());
   return deadline == MonotonicTime::max() ? Duration::max() : deadline - now + kLateAttemptMax;
 }
 
@@ -69,6 +70,7 @@ std::string_view BlockedCommand::LastReply() const {
 }
 
 void BlockedCommand::SetBlocked(bool blocked) {
+  has_waited_ = blocked;
   if (std::exchange(client_->blocked, blocked) != blocked) {
     port_->Publish(*client_);
     port_->metrics().blocked.Add(blocked ? 1 : -1);

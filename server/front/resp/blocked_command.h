@@ -21,15 +21,18 @@ class BlockedCommand {
 
   // Returns the waiter for the request.
   [[nodiscard]] internal::v1::RedisWaiter BeginAttempt();
+  // Starts the command's timeout, unless it runs already. 0 means none.
+  void StartTimeout(uint64_t timeout_ms);
   // Takes an attempt that popped nothing. Returns when the next one or the timeout is due.
-  MonotonicTime Wait(uint64_t timeout_ms);
+  MonotonicTime Wait();
   void Wake() { next_attempt_ = {}; }
   // CLIENT UNBLOCK: the command ends as soon as no attempt is in flight.
   void End(bool with_error);
   // Prepares for the next command, which the leader may already know by the same waiter.
   void Restart();
 
-  [[nodiscard]] bool has_waited() const { return deadline_.has_value(); }
+  [[nodiscard]] bool knows_timeout() const { return deadline_.has_value(); }
+  [[nodiscard]] bool has_waited() const { return has_waited_; }
   [[nodiscard]] bool IsAttemptDue() const { return port_->clock().Now() >= next_attempt_; }
   // Returns how long an attempt that begins now may search for a leader.
   [[nodiscard]] Duration AttemptTimeMax() const;
@@ -42,9 +45,9 @@ class BlockedCommand {
   Port* const port_;
   ClientState* const client_;
   internal::v1::RedisWaiter waiter_;
-  MonotonicTime began_ = port_->clock().Now();
   std::optional<MonotonicTime> deadline_;
   MonotonicTime next_attempt_{};
+  bool has_waited_ = false;
   bool ends_with_error_ = false;
 };
 

@@ -128,13 +128,14 @@ TEST_F(PipelineTest, NoPopBeginsLongAfterItsTimeout) {
   EXPECT_EQ(Respond(0, Blocks(2000)), "*-1\r\n");
 
   const MonotonicTime began = time.Now();
-  Tell("brpop l 2\n");
-  Respond(1, Blocks(2000));
   MonotonicTime deadline;
   service.execute = [&](const auto& call, const auto&, auto reply) {
     deadline = call.deadline;
     open.push_back(std::move(reply));
   };
+  Tell("brpop l 2\n");
+  EXPECT_EQ(std::exchange(deadline, {}) - began, std::chrono::seconds(4));
+  Respond(1, Blocks(2000));
   time.RunFor(std::chrono::seconds(1));
   EXPECT_EQ(deadline - began, std::chrono::seconds(4));
 }

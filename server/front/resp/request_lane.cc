@@ -93,6 +93,11 @@ void RequestLane::SendRequest() {
             }
           }));
     }
+    if (sent.size() == 1 && !blocked_->knows_timeout()) {
+      if (const auto timeout_ms = redis::PopTimeoutMsOf(request_.commands(0))) {
+        blocked_->StartTimeout(*timeout_ms);
+      }
+    }
     *request_.mutable_waiter() = blocked_->BeginAttempt();
   }
   ExecuteRequest request = std::exchange(request_, {});
@@ -101,7 +106,7 @@ void RequestLane::SendRequest() {
     rest.AddAllocated(request.mutable_commands()->ReleaseLast());
   }
   std::reverse(rest.pointer_begin(), rest.pointer_end());
-  requester_.StartTimeout(is_blocked() ? blocked_->AttemptTimeMax() : Duration::max());
+  StartTimeout();
   Execute(std::move(request));
 }
 
@@ -118,15 +123,15 @@ void RequestLane::Execute(ExecuteRequest request) {
   requester_.Send(std::move(request), writes, std::bind_front(&RequestLane::OnExecuted, this));
 }
 
+void RequestLane::StartTimeout() {
+  requester_.StartTimeout(blocked_ != nullptr ? blocked_->AttemptTimeMax() : Duration::max());
+}
+
 // Some idle workers exit on any error. So a pop that finds no leader blocks until its timeout.
-void RequestLane::WaitOutOutage(const ExecuteRequest& request) {
-  if (request.has_waiter() && request.commands_size() == 1 && !requester_.stopped()) {
-    if (const auto timeout_ms = redis::PopTimeoutMsOf(request.commands(0))) {
-      blocked_->Wait(*timeout_ms);
-    }
-  }
-  if (is_blocked()) {
-    requester_.StartTimeout(blocked_->AttemptTimeMax());
+void RequestLane::WaitOutOutage() {
+  if (blocked_ != nullptr && blocked_->knows_timeout() && !requester_.stopped()) {
+    blocked_->Wait();
+    StartTimeout();
   }
 }
 
@@ -142,7 +147,7 @@ void RequestLane::OnExecuted(const ExecuteRequest& request,
   const bool reads = request.access() == REDIS_ACCESS_READ;
   const bool half_done = !request.cursor().empty() && !is_blocked();
   if (!response.ok() && IsTransient(error) && !half_done && !requester_.MayRetry(error)) {
-    WaitOutOutage(request);
+    WaitOutOutage();
   }
   if (response.ok()) {
     TakeResponse(request, *response);
@@ -166,7 +171,7 @@ void RequestLane::OnExecuted(const ExecuteRequest& request,
     lesser.set_access(MayStillDelete(request, error) ? internal::v1::REDIS_ACCESS_WRITE
                                                      : REDIS_ACCESS_READ);
     lesser.set_refusal(NotDoneError(error, parts_.client->keyspace));
-    requester_.StartTimeout();
+    StartTimeout();
     Execute(std::move(lesser));
     return;
   } else {
@@ -203,8 +208,8 @@ void RequestLane::TakeResponse(const ExecuteRequest& request, const ExecuteRespo
   if (response.next_slot() != 0) {
     request_.mutable_commands(0)->set_slot(response.next_slot());
   } else if (response.has_blocks_ms()) {
-    requester_.PostAt(blocked_->Wait(response.blocks_ms()),
-                      [this] { parts_.listener->OnProgress(); });
+    blocked_->StartTimeout(response.blocks_ms());
+    requester_.PostAt(blocked_->Wait(), [this] { parts_.listener->OnProgress(); });
   }
 }
 

@@ -69,7 +69,8 @@ class RequestLane {
   [[nodiscard]] std::span<const Item> ItemsInWindow() const;
   void SendRequest();
   void Execute(internal::v1::ExecuteRequest request);
-  void WaitOutOutage(const internal::v1::ExecuteRequest& request);
+  void StartTimeout();
+  void WaitOutOutage();
   void OnExecuted(const internal::v1::ExecuteRequest& request,
                   absl::StatusOr<internal::v1::ExecuteResponse> response);
   void TakeResponse(const internal::v1::ExecuteRequest& request,

@@ -40,6 +40,9 @@ absl::Status PopOrBlock(const Call& call, char type, Arguments keys, std::string
     const UserKey key(call.environment, call.database, name);
     const absl::StatusOr<const Record*> found = key.FindOfType(type, Lookup::kPeek);
     if (found.value_or(nullptr) != nullptr) {
+      if (call.environment.may_have_left && call.cursor != nullptr) {
+        break;
+      }
       pop(name);
       return absl::OkStatus();
     }

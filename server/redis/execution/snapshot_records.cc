@@ -38,6 +38,8 @@ Environment SnapshotRecords::NewEnvironment(Random* random, ScriptRunner* script
                           .slots = execution_.slots,
                           .access = execution_.request->access(),
                           .refusal = execution_.request->refusal(),
+                          .may_have_left = execution_.request->has_waiter() &&
+                                           execution_.request->waiter().lifetime_ms() == 0,
                           .scripts = scripts};
   if (!options_.may_hold_much) {
     // The readers are limited by the size of one value already.

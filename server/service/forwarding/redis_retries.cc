@@ -130,12 +130,14 @@ class RedisRetries::Call : public std::enable_shared_from_this<Call> {
     }
   }
 
-  // Giving up on a pop could lose its element, and a client that blocks is prepared to wait.
+  // Giving up on a pop could lose its element, and a client that blocks is prepared to wait. But it
+  // may have stopped reading, so the later attempts only ask for the result.
   [[nodiscard]] bool ExtendDeadline(MonotonicTime from) {
     if (!request().retry() || !request().has_waiter() || ++extensions_ > kBlockingExtensionsMax) {
       return false;
     }
     call_.deadline = from + kTimeoutDefault;
+    own_request_.mutable_waiter()->set_lifetime_ms(0);
     return true;
   }
 

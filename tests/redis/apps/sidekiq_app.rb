@@ -4,6 +4,8 @@ require "sidekiq/api"
 require "sidekiq/metrics/query"
 require "timeout"
 
+Sidekiq.configure_server { |config| config.redis = {timeout: 70} } if ENV["PATIENT"]
+
 class Record
   include Sidekiq::Job
 

@@ -265,8 +265,9 @@ TEST_F(RedisNodesTest, APopWhoseNodeIsCutOffKeepsItsElement) {
   const Connection consumer = Connect(Follower());
   const Connection other = Connect(Leader().machine);
   int interrupted = 0;
+  int untouched = 0;
   // The cut meets each step of the request.
-  for (int round = 1; round <= 12 && interrupted < 2; ++round) {
+  for (int round = 0; round <= 12 && interrupted < 2; ++round) {
     ASSERT_EQ(Call(consumer, "RPUSH jobs x"), ":1");
     consumer->Send("BRPOP jobs 1\r\n");
     scheduler_.RunFor(round * std::chrono::microseconds(500));
@@ -274,12 +275,15 @@ TEST_F(RedisNodesTest, APopWhoseNodeIsCutOffKeepsItsElement) {
       network_.CutBothWays(SimCluster::AddressOf(Follower()), SimCluster::AddressOf(machine));
     }
     scheduler_.RunFor(20 * kSecond);
-    interrupted += consumer->input.empty() && Call(other, "LLEN jobs") == ":0" ? 1 : 0;
+    const bool popped = Call(other, "LLEN jobs") == ":0";
+    (popped ? interrupted : untouched) += consumer->input.empty() ? 1 : 0;
     network_.HealAll();
     scheduler_.RunFor(10 * kSecond);
-    ASSERT_EQ(AwaitReply(consumer), "*2|jobs|x");
+    ASSERT_EQ(AwaitReply(consumer), popped ? "*2|jobs|x" : "*-1") << "no pop begins so late";
+    ASSERT_EQ(Call(consumer, "DEL jobs"), popped ? ":0" : ":1");
   }
   EXPECT_GT(interrupted, 0);
+  EXPECT_GT(untouched, 0);
 }
 
 TEST_F(RedisNodesTest, MessagesSoonGetAroundACutLink) {
