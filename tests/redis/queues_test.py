@@ -111,7 +111,7 @@ class OutageTest(QueueTest):
         for node in self.nodes.nodes:
             node.wait_ready()
         for name in idle:
-            feed(name, [1])
+            feed(name, [0])
             wait_for(name, 2)
         cluster.wait_until(lambda: set(map(int, client.call("LRANGE", "done:sidekiq", 0, -1))) == set(backlog),
                            PATIENCE_S, "Sidekiq has run every job")

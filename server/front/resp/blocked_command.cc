@@ -27,7 +27,8 @@ BlockedCommand::~BlockedCommand() {
 internal::v1::RedisWaiter BlockedCommand::BeginAttempt() {
   const std::chrono::milliseconds pause(
       std::clamp(port_->metrics().blocked.value(), kBlockedPauseMinMs, kBlockedPauseMaxMs));
-  next_attempt_ = port_->clock().Now() + pause;
+  last_attempt_ = port_->clock().Now();
+  next_attempt_ = last_attempt_ + pause;
   waiter_.set_lifetime_ms(static_cast<uint32_t>(2 * pause.count()));
   return waiter_;
 }
@@ -36,7 +37,7 @@ void BlockedCommand::StartTimeout(uint64_t timeout_ms) {
   if (!deadline_) {
     deadline_ = timeout_ms == 0 || timeout_ms > kBlockedTimeoutMaxMs
                     ? MonotonicTime::max()
-                    : port_->clock().Now() + std::chrono::milliseconds(timeout_ms);
+                    : last_attempt_ + std::chrono::milliseconds(timeout_ms);
   }
 }
 

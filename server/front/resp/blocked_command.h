@@ -21,7 +21,7 @@ class BlockedCommand {
 
   // Returns the waiter for the request.
   [[nodiscard]] internal::v1::RedisWaiter BeginAttempt();
-  // Starts the command's timeout, unless it runs already. 0 means none.
+  // Counts the command's timeout from the last attempt, unless it runs already. 0 means none.
   void StartTimeout(uint64_t timeout_ms);
   // Takes an attempt that popped nothing. Returns when the next one or the timeout is due.
   MonotonicTime Wait();
@@ -46,6 +46,7 @@ class BlockedCommand {
   ClientState* const client_;
   internal::v1::RedisWaiter waiter_;
   std::optional<MonotonicTime> deadline_;
+  MonotonicTime last_attempt_{};
   MonotonicTime next_attempt_{};
   bool has_waited_ = false;
   bool ends_with_error_ = false;

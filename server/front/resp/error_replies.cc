@@ -20,6 +20,10 @@ bool IsOutOfSpace(const absl::Status& error) {
          !detail->field().ends_with("_per_second");
 }
 
+std::string OutOfSpaceError(const absl::Status& error) {
+  return "OOM command not allowed: " + std::string(error.message());
+}
+
 std::string NotDoneError(const absl::Status& error, std::string_view keyspace) {
   const std::string why(error.message());
   switch (ReasonOf(error)) {
@@ -42,10 +46,8 @@ std::string NotDoneError(const absl::Status& error, std::string_view keyspace) {
     case kv::v1::REASON_CONFLICT:
       return "TRYAGAIN not done: " + why;
     default:
-      return (IsOutOfSpace(error)  ? "OOM command not allowed: "
-              : IsTransient(error) ? "TRYAGAIN not done: "
-                                   : "ERR ") +
-             why;
+      return IsOutOfSpace(error) ? OutOfSpaceError(error)
+                                 : (IsTransient(error) ? "TRYAGAIN not done: " : "ERR ") + why;
   }
 }
 

@@ -17,6 +17,7 @@ namespace quorate::resp {
 // These return the error for a command that was not done, and for one that may have been.
 [[nodiscard]] std::string NotDoneError(const absl::Status& error, std::string_view keyspace);
 [[nodiscard]] std::string UnknownOutcomeError(const absl::Status& error);
+[[nodiscard]] std::string OutOfSpaceError(const absl::Status& error);
 
 [[nodiscard]] std::string EncodeError(std::string_view error);
 

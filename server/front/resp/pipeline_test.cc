@@ -140,6 +140,23 @@ TEST_F(PipelineTest, NoPopBeginsLongAfterItsTimeout) {
   EXPECT_EQ(deadline - began, std::chrono::seconds(4));
 }
 
+TEST_F(PipelineTest, APipelinedPopCountsItsTimeoutFromItsRequest) {
+  Tell("brpop l 2\nllen l\n");
+  time.RunFor(std::chrono::seconds(14));
+  Respond(0, Blocks(2000));
+  ASSERT_EQ(requests.size(), 2U);
+  EXPECT_EQ(requests[1].commands(0).arguments(0), "llen");
+}
+
+TEST_F(PipelineTest, APopWaitsOutTheDebtOfARateQuota) {
+  const absl::Status debt = RefusalToRetry(kv::v1::REASON_QUEUE_FULL, 9000, "later");
+  Tell("brpop l 2\n");
+  for (const char* reply : {"", "", "*-1\r\n"}) {
+    ASSERT_EQ(Respond(requests.size() - 1, debt), reply);
+    time.RunFor(std::chrono::seconds(1));
+  }
+}
+
 TEST_F(PipelineTest, ACommandThatHasBegunGoesOnAlone) {
   Tell("ltrim l 500000 -1\nrpush l x\n");
   Response step;

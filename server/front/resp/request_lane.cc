@@ -93,12 +93,12 @@ void RequestLane::SendRequest() {
             }
           }));
     }
+    *request_.mutable_waiter() = blocked_->BeginAttempt();
     if (sent.size() == 1 && !blocked_->knows_timeout()) {
       if (const auto timeout_ms = redis::PopTimeoutMsOf(request_.commands(0))) {
         blocked_->StartTimeout(*timeout_ms);
       }
     }
-    *request_.mutable_waiter() = blocked_->BeginAttempt();
   }
   ExecuteRequest request = std::exchange(request_, {});
   auto& rest = *request_.mutable_commands();
@@ -156,7 +156,7 @@ void RequestLane::OnExecuted(const ExecuteRequest& request,
   } else if (is_blocked() &&
              (requester_.stopped() || (IsTransient(error) && !blocked_->LastReply().empty()))) {
     PutBack(request, 0);  // the session closes without a reply, or the command times out
-  } else if (requester_.MayRetry(error)) {
+  } else if (requester_.MayRetry(error) || (is_blocked() && IsTransient(error))) {
     requester_.RetryLater(error, [this, again = request]() mutable { Execute(std::move(again)); });
     return;
   } else if (IsOutOfSpace(error) && request.access() == internal::v1::REDIS_ACCESS_WRITE &&
@@ -170,7 +170,10 @@ void RequestLane::OnExecuted(const ExecuteRequest& request,
     ExecuteRequest lesser = request;
     lesser.set_access(MayStillDelete(request, error) ? internal::v1::REDIS_ACCESS_WRITE
                                                      : REDIS_ACCESS_READ);
-    lesser.set_refusal(NotDoneError(error, parts_.client->keyspace));
+    // TRYAGAIN would promise that the later commands fail too.
+    lesser.set_refusal(MayStillDelete(request, error)
+                           ? OutOfSpaceError(error)
+                           : NotDoneError(error, parts_.client->keyspace));
     StartTimeout();
     Execute(std::move(lesser));
     return;

@@ -211,7 +211,7 @@ TEST_F(SessionTest, ADeleteDoesNotFailWithAValueThatWaitsForDiskSpace) {
                ? NoSpaceError(NodeId(1), /*is_lasting=*/false, /*takes_deletes=*/true)
                : absl::OkStatus();
   };
-  EXPECT_EQ(Words("set a 1\ndel a\nget a\n"), "-TRYAGAIN :0 $-1");
+  EXPECT_EQ(Words("set a 1\ndel a\nget a\n"), "-OOM :0 $-1");
 }
 
 TEST_F(SessionTest, ExpireThatDoesNotFitFailsAlone) {
