@@ -40,7 +40,7 @@ quorate_test(raft_test ONE_THREAD OPTIMISED
   SOURCES
     chunk_pace_test.cc
     configuration_test.cc
-    disk_lag_test.cc
+    disk_lag_test.cc election_test.cc
     testing/invariants_test.cc
     lives_test.cc
     membership_rules_test.cc

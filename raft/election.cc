@@ -43,8 +43,9 @@ void Election::RestartShortly(const WaitClock& clock, Duration grace, Duration s
 }
 
 void Election::AwaitVotes(const WaitClock& clock, const DiskLatency& latency) {
-  RestartTimer(clock);
-  deadline_ += latency.Wait(clock.for_waits());
+  deadline_ = clock.for_waits() + timeout_min_ + latency.Wait(clock.for_waits()) +
+              Draw(timeout_max_ - timeout_min_ + 2 * round_trip_);
+  gave_way_ = false;
 }
 
 void Election::GiveWay(const WaitClock& clock, const DiskLatency& latency) {

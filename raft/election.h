@@ -34,7 +34,8 @@ class Election {
   // Sets the timer to `grace` plus a random part of `spread`, for when about a timeout has already
   // passed. `grace` lets a live leader respond, and `spread` keeps candidates apart.
   void RestartShortly(const WaitClock& clock, Duration grace, Duration spread);
-  // Restarts the timer after a vote, adding the time that the disk needs to persist votes.
+  // Restarts the timer after a vote, adding the time that the disk needs to persist votes. The
+  // random part grows with the round trip, or distant candidates would split the vote again.
   void AwaitVotes(const WaitClock& clock, const DiskLatency& latency);
   // Delays the timer so that another candidate has time to persist its own vote. This works once
   // per timeout, so a replica that only ever sends pre-votes cannot block elections.
@@ -46,6 +47,9 @@ class Election {
   [[nodiscard]] bool PromiseHolds(const WaitClock& clock) const {
     return clock.now() < promise_until_ || (awaits_leader_ && clock.now() < awaits_until_);
   }
+
+  void SetRoundTrip(Duration round_trip) { round_trip_ = round_trip; }
+  [[nodiscard]] Duration round_trip() const { return round_trip_; }
 
   void StartTally() {
     votes_.clear();
@@ -60,6 +64,7 @@ class Election {
 
   const Duration timeout_min_;
   const Duration timeout_max_;
+  Duration round_trip_{0};
   Random random_;
   MonotonicTime deadline_;
   bool gave_way_ = false;

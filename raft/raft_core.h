@@ -92,6 +92,7 @@ class RaftCore {
   [[nodiscard]] const RoleState& role_state() const { return role_state_; }
   [[nodiscard]] bool DiskLagsBehind() const;
   void ExpectLateMessages(bool expected) { expects_late_messages_ = expected; }
+  void SetRoundTrip(Duration round_trip) { election_.SetRoundTrip(round_trip); }
   [[nodiscard]] const WaitClock& clock() const { return clock_; }
 
   [[nodiscard]] RaftLog& log() { return log_; }

@@ -149,7 +149,7 @@ absl::Status RaftCore::TransferLeadership(ReplicaId target, MonotonicTime now) {
   if (transfer_.IsInProgress()) {
     return absl::FailedPreconditionError("a transfer is under way");
   }
-  transfer_.Begin(target, clock_.now() + config_.election_timeout_min);
+  transfer_.Begin(target, clock_.now() + config_.election_timeout_min + election_.round_trip());
   ReleaseChunks();  // the target needs the whole log in time
   MaybeFinishTransfer();
   return absl::OkStatus();

@@ -67,6 +67,8 @@ void RaftNode::ReportSnapshot(ReplicaId follower, std::optional<LogIndex> instal
 void RaftNode::InvalidateLease() { core_->rounds().InvalidateLease(); }
 void RaftNode::EnableLease(bool enabled) { core_->rounds().EnableLease(enabled); }
 void RaftNode::ExpectLateMessages(bool expected) { core_->ExpectLateMessages(expected); }
+
+void RaftNode::SetRoundTrip(Duration round_trip) { core_->SetRoundTrip(round_trip); }
 std::optional<Lease> RaftNode::CurrentLease(MonotonicTime now) const {
   return core_->CurrentLease(now);
 }

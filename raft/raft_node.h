@@ -152,6 +152,9 @@ class RaftNode {
   // While set, a leader waits four times as long for a majority before it steps down, and no
   // follower campaigns, since messages may lie unread in a queue. Leases stay as they are.
   void ExpectLateMessages(bool expected);
+  // Sets the round trip to the farthest member. It lengthens only the pause after a split vote, and
+  // the time for a transfer.
+  void SetRoundTrip(Duration round_trip);
   // Returns the leader's lease. It is empty if leases are disabled, no entry of this term is
   // applied yet, the lease has expired, or the leader is quiet.
   [[nodiscard]] std::optional<Lease> CurrentLease(MonotonicTime now) const;

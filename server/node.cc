@@ -134,7 +134,8 @@ void Node::ComposeReplicas() {
                                     .changes = parts.feed.get(),
                                     .notes = &parts.write_notes,
                                     .space = parts.space.get(),
-                                    .caches = parts.caches.get()});
+                                    .caches = parts.caches.get(),
+                                    .round_trips = &parts.liveness->round_trips()});
   parts.meta_client =
       std::make_unique<MetaClient>(MetaClient::Parts{.clock = runtime_.clock,
                                                      .host = parts.host.get(),
@@ -173,7 +174,8 @@ void Node::ComposeKeyValue() {
   const ForwardingContext::Parts forwarding{.clock = parts.context.clock,
                                             .control = parts.context.control,
                                             .view = &parts.view,
-                                            .client = parts.requests.get()};
+                                            .client = parts.requests.get(),
+                                            .round_trips = &parts.liveness->round_trips()};
   parts.partition_client =
       std::make_unique<PartitionClient>(forwarding, parts.host.get(), parts.meta_client.get());
   parts.transactions = std::make_unique<Transactions>(
@@ -360,7 +362,8 @@ void Node::ComposeExchanges() {
                            .control = parts.calls.workers[0],
                            .host = parts.host.get(),
                            .indexes = parts.read_indexes.get(),
-                           .clock_drift_max = parts.replication.clock_drift_max});
+                           .clock_drift_max = parts.replication.clock_drift_max,
+                           .round_trips = &parts.liveness->round_trips()});
   parts.pages =
       std::make_unique<PageExchange>(parts.calls, parts.messenger.get(), parts.host.get(),
                                      parts.replica_reader.get(), &parts.view, parts.identity.nonce);

@@ -207,8 +207,8 @@ OpenTask TaskOfAbsence(const ClusterState& state, NodeId node, uint64_t replicas
   open.task.set_unit("replicas");
   open.task.set_stuck(too_many);
   open.task.set_waits_for(
-      too_many ? "over a third of the nodes are unavailable, so none is replaced by itself: bring "
-                 "them back, or drain those that are gone for good (kvctl node drain)"
+      too_many ? "at least a third of the nodes are unavailable, so none is replaced by itself: "
+                 "bring them back, or drain those that are gone for good (kvctl node drain)"
       : survey.irreplaceable.contains(node)
           ? "no other node can take its replicas: bring it back, or start a new node"
           : fmt::format("its replicas are rebuilt on other nodes once it has been unavailable "

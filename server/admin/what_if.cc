@@ -103,7 +103,7 @@ void SetRepair(const ClusterState& state, const NodeObservations& observed,
     response->set_repair("--replace-after is never, so copying waits for kvctl node drain");
   } else if (TooManyAreUnavailable(state, observed, ReplicaCounts(state))) {
     response->set_repair(
-        "over a third of the nodes is lost, so copying waits for kvctl node drain");
+        "at least a third of the nodes is lost, so copying waits for kvctl node drain");
   } else {
     response->set_repairs_itself(true);
     response->set_repair(fmt::format("copying begins by itself after {} s", after_ms / 1000));

@@ -9,8 +9,9 @@ namespace quorate {
 
 struct NodeReadiness {
   struct Cause {
-    std::string what;  // the problem
-    std::string fix;   // empty if waiting is enough
+    std::string what;              // the problem
+    std::string fix;               // empty if waiting is enough
+    bool is_lost_contact = false;  // the node may still serve its own region
 
     [[nodiscard]] std::string Text() const { return fix.empty() ? what : what + "; " + fix; }
   };

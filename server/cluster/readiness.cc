@@ -1,5 +1,6 @@
 #include "server/cluster/readiness.h"
 
+#include <algorithm>
 #include <map>
 #include <utility>
 #include <vector>
@@ -18,6 +19,22 @@ bool IsOfHiddenKeyspace(const ClusterView* view, GroupId group) {
   const kv::v1::Keyspace* const keyspace =
       view == nullptr ? nullptr : view->group(group.value()).keyspace;
   return keyspace != nullptr && IsHidden(*keyspace);
+}
+
+// Returns whether the node is in contact with no other, although its region has more.
+bool IsCutFromItsRegion(const ClusterView* view, const PeerRoutes* routes) {
+  const internal::v1::NodeRecord* const own = view == nullptr ? nullptr : view->node(view->self());
+  if (own == nullptr || routes == nullptr ||
+      !(routes->IsIsolated() || routes->IsUnheard(view->self()))) {
+    return false;
+  }
+  const auto region = [](const kv::v1::Node& node) {
+    return node.zone().substr(0, node.zone().find('/'));
+  };
+  return std::ranges::any_of(view->state().nodes(), [&](const internal::v1::NodeRecord& other) {
+    return other.node().node_id() != own->node().node_id() && !other.node().drained() &&
+           region(other.node()) == region(own->node());
+  });
 }
 
 }  // namespace
@@ -135,7 +152,8 @@ std::optional<NodeReadiness::Cause> Readiness::LostContact() const {
                                    kContactLostAfter / std::chrono::seconds(1)),
                .fix =
                    "start the nodes that are down (`kvctl status`), or fix the network between the "
-                   "nodes' peer ports"};
+                   "nodes' peer ports",
+               .is_lost_contact = !IsCutFromItsRegion(parts_.view->Get().get(), parts_.routes)};
 }
 
 }  // namespace quorate

@@ -15,7 +15,6 @@ namespace {
 using std::chrono::milliseconds;
 using std::chrono::seconds;
 
-// An answer of the leader takes a round trip, and perhaps one from there to a majority.
 constexpr Duration kReadIndexTimeout = milliseconds(500);
 // The time allowed for entries up to the read index to arrive and be applied here.
 constexpr Duration kCatchUpTime = milliseconds(1000);
@@ -85,6 +84,22 @@ void ReplicaReader::AwaitBound(GroupId group, Duration bound, MonotonicTime arri
               done = std::move(done)](const absl::StatusOr<Proof>& proof) mutable {
                proof.ok() ? done(*proof) : done(TooOld(group, arrived, bound, proof.status()));
              });
+  RenewEarly(group, shrunk);
+}
+
+void ReplicaReader::RenewEarly(GroupId group, Duration bound) {
+  if (parts_.round_trips->To(parts_.host->LeaderOf(group)) == Duration::zero()) {
+    return;
+  }
+  {
+    const MutexLock lock(&mutex_);
+    Partition& partition = partitions_[group];
+    if (!partition.proof || parts_.clock->Now() - partition.proof->asked < bound / 2 ||
+        std::exchange(partition.asking, true)) {
+      return;
+    }
+  }
+  Ask(group);
 }
 
 void ReplicaReader::ReadPage(GroupId group, PageQuery query, std::optional<Duration> bound,
@@ -257,7 +272,8 @@ void ReplicaReader::Ask(GroupId group) {
     OnFailed(group, asked, absl::UnavailableError("it knows no leader"));
     return;
   }
-  parts_.indexes->Ask(leader, group, asked + kReadIndexTimeout,
+  // The answer takes a round trip, and perhaps one from the leader to a majority.
+  parts_.indexes->Ask(leader, group, asked + kReadIndexTimeout + 2 * parts_.round_trips->Longest(),
                       [this, group, asked, leader](absl::StatusOr<uint64_t> index) {
                         if (index.ok()) {
                           OnIndex(group, {.asked = asked, .index = *index});

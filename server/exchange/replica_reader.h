@@ -13,6 +13,7 @@
 #include "common/mutex.h"
 #include "server/exchange/pending_rpcs.h"
 #include "server/replication/replica_host.h"
+#include "server/runtime/round_trips.h"
 #include "server/runtime/runtime.h"
 #include "server/storage/version.h"
 
@@ -45,13 +46,14 @@ class ReplicaReader {
     ReadIndexClient* indexes = nullptr;
     // The rates of any two clocks differ by less than this fraction.
     double clock_drift_max = 0.01;
+    const RoundTrips* round_trips = &RoundTrips::None();
   };
   explicit ReplicaReader(Parts parts) : parts_(std::move(parts)) {}
 
   // Reads the local value, however stale.
   void GetAny(GroupId group, std::string key, CallOptions options, Callback<ReplicaRead> done);
-  // Reads a value that is at most `bound` stale. Sends no message while the last proof is recent
-  // enough. Fails with TOO_STALE if it is not, and no leader provides a new one.
+  // Reads a value that is at most `bound` stale. Waits for no message while the last proof is
+  // recent enough. Fails with TOO_STALE if it is not, and no leader provides a new one.
   void GetBounded(GroupId group, std::string key, Duration bound, CallOptions options,
                   Callback<ReplicaRead> done);
   // Reads once the local replica has reached version `seen`; fails with TOO_STALE at the deadline.
@@ -87,6 +89,8 @@ class ReplicaReader {
   // Waits for a proof that is at most `bound` old at `arrived`, or fails with TOO_STALE.
   void AwaitBound(GroupId group, Duration bound, MonotonicTime arrived, MonotonicTime deadline,
                   Callback<Proof> done);
+  // Asks a distant leader for the next proof once the last is half used up, so that no read waits.
+  void RenewEarly(GroupId group, Duration bound);
   // Drops the proofs of groups that have no replica here any more.
   void ForgetRemoved() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void Ask(GroupId group);

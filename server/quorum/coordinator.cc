@@ -272,11 +272,16 @@ class WriteOperation : public std::enable_shared_from_this<WriteOperation> {
       request.set_wall_us(static_cast<int64_t>(sent_wall_us_) +
                           (context_->clock->Now() - sent_at_) / std::chrono::microseconds(1));
     }
+    const auto confirms_time = [&](const QuorumPartition::Owner& owner) {
+      return context_->owners->ConfirmsTime(owner.node, static_cast<WallMicros>(request.wall_us()));
+    };
+    const bool needs_clock_check =
+        ttl_ms_ != 0 && (needed > 1 || std::ranges::none_of(partition_.owners, confirms_time));
     OwnerRound::Run(context_, partition_,
                     {.request = std::move(request),
                      .needed = needed,
                      .ask_all = true,
-                     .self_last = ttl_ms_ != 0 || (fresh_ && !stamps_->IsProven()),
+                     .self_last = needs_clock_check || (fresh_ && !stamps_->IsProven()),
                      .deadline = deadline_,
                      .enough =
                          [version, needed, newer_counts](const OwnerReplies& replies) {

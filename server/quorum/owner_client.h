@@ -9,6 +9,7 @@
 #include "server/quorum/quorum_partition.h"
 #include "server/replication/replica_answers.h"
 #include "server/runtime/disk_state.h"
+#include "server/runtime/round_trips.h"
 #include "server/runtime/runtime.h"
 
 namespace quorate {
@@ -29,6 +30,11 @@ class OwnerClient {
 
   // This node always counts as alive.
   [[nodiscard]] virtual bool SeemsAlive(NodeId node) const = 0;
+  [[nodiscard]] virtual const RoundTrips& round_trips() const { return RoundTrips::None(); }
+  // Returns whether a recent heartbeat shows that the node would accept this OwnerRequest.wall_us.
+  [[nodiscard]] virtual bool ConfirmsTime(NodeId /*node*/, WallMicros /*wall_us*/) const {
+    return false;
+  }
   // Returns what the node has last reported of its disk.
   [[nodiscard]] virtual DiskState DiskOf(NodeId /*node*/) const { return {}; }
   [[nodiscard]] bool IsFull(NodeId node) const { return DiskOf(node).level >= DiskLevel::kFull; }

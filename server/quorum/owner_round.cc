@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <tuple>
 #include <utility>
 
 #include "server/exchange/request_sampler.h"
@@ -52,21 +53,27 @@ OwnerRound::OwnerRound(const QuorumContext* context, const QuorumPartition& part
       begun_(context->clock->Now()),
       progress_(partition.owners.size(), Progress{.whole = !options_.likely_there}),
       done_(std::move(done)) {
-  // This node and live nodes go first; otherwise the order is kept. Liveness is read once for each
-  // owner, so that one which falls silent meanwhile is not listed twice.
+  // This node goes first, then live nodes by distance. Dead ones keep their order, which decides
+  // their stand-ins. Liveness is read once for each owner, since it may change meanwhile.
   const auto rank = [this](NodeId node) {
     if (node == partition_.self) {
       return options_.self_last ? 3 : 0;
     }
     return context_->owners->SeemsAlive(node) ? 1 : 2;
   };
-  std::vector<std::pair<int, size_t>> row;
+  std::vector<std::tuple<int, Duration, size_t>> row;
   for (size_t index = 0; index < partition_.owners.size(); ++index) {
-    row.emplace_back(rank(partition_.owners[index].node), index);
+    const NodeId node = partition_.owners[index].node;
+    const int ranked = rank(node);
+    row.emplace_back(
+        ranked, ranked == 1 ? context_->owners->round_trips().To(node) : Duration::zero(), index);
   }
   std::sort(row.begin(), row.end());
   const MutexLock lock(&mutex_);
-  for (const auto& [ranked, index] : row) {
+  for (const auto& [ranked, round_trip, index] : row) {
+    if (replies_.size() < options_.needed) {
+      round_trip_ = std::max(round_trip_, round_trip);
+    }
     replies_.push_back({.owner = partition_.owners[index]});
   }
 }
@@ -91,7 +98,8 @@ void OwnerRound::Begin() {
   AskMore(options_.ask_all || too_few ? SIZE_MAX : options_.needed);
   // Writes go to all owners from the start, so there is nothing to hedge.
   const bool races = options_.request.has_read() && context_->read_times != nullptr;
-  ScheduleCheck(races ? context_->read_times->HedgeDelay(kHedgeDelay) : kHedgeDelay);
+  ScheduleCheck(round_trip_ +
+                (races ? context_->read_times->HedgeDelay(kHedgeDelay) : kHedgeDelay));
 }
 
 void OwnerRound::ScheduleCheck(Duration next) {
@@ -122,7 +130,7 @@ void OwnerRound::ScheduleCheck(Duration next) {
 
 void OwnerRound::CheckProgress() {
   const MonotonicTime now = context_->clock->Now();
-  const Duration passed = now - begun_;
+  const Duration passed = now - begun_ - round_trip_;
   if (now >= options_.deadline) {
     GiveUp();
   } else if (passed < kHedgeDelay) {
@@ -283,7 +291,8 @@ void OwnerRound::Ask(size_t index) {
     asked.sent += asked.whole ? 1 : 0;
     node = replies_[index].owner.node;
     // Nothing is lost between this node and itself.
-    const Duration time = kAnswerTimeout.Delay(asked.timeouts);
+    const Duration time =
+        kAnswerTimeout.Delay(asked.timeouts) + context_->owners->round_trips().To(node);
     ++asked.attempts;
     until =
         node == partition_.self
@@ -346,7 +355,9 @@ std::optional<Duration> OwnerRound::RecordAnswer(size_t index, absl::StatusOr<Ow
     }
   }
   if (options_.request.has_read() && context_->read_times != nullptr) {
-    context_->read_times->Record(context_->clock->Now() - asked.since);
+    context_->read_times->Record(
+        std::max(Duration(1), context_->clock->Now() - asked.since -
+                                  context_->owners->round_trips().To(reply.owner.node)));
   }
   return std::nullopt;
 }

@@ -49,7 +49,7 @@ using OwnerReplies = std::vector<OwnerReply>;
 }
 
 // Sends one request to a partition's owners until enough have answered. It first asks only as many
-// as it needs, preferring this node and live nodes, and asks the rest when one is slow or refuses.
+// as it needs, preferring this node and near ones, and asks the rest when one is slow or refuses.
 // Temporary refusals are retried.
 //
 // A silent owner is waited for until the deadline. In case a write was lost, the round probes the
@@ -89,7 +89,8 @@ class OwnerRound : public std::enable_shared_from_this<OwnerRound> {
                   Done done);
 
  private:
-  // The other owners are asked after this much silence. Reads may hedge sooner (LatencyTracker).
+  // The other owners are asked after this much silence beyond the round trip. Reads may hedge
+  // sooner (LatencyTracker).
   static constexpr Duration kHedgeDelay = std::chrono::milliseconds(kHedgeMsMax);
   // A request counts as lost after this timeout, which doubles each time. Probes are cheap, so
   // theirs grows only to kProbeIntervalMax.
@@ -143,6 +144,7 @@ class OwnerRound : public std::enable_shared_from_this<OwnerRound> {
   const QuorumPartition partition_;
   const Options options_;
   const MonotonicTime begun_;
+  Duration round_trip_{};  // to the farthest owner that is needed; only the constructor sets it
 
   mutable Mutex mutex_;
   // Owners are asked in this order.

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "server/quorum/quorum_view.h"
+#include "server/replication/clock_skew.h"
 
 namespace quorate {
 
@@ -19,6 +20,11 @@ void PlacedOwners::AskPage(const QuorumPartition& partition, const QuorumPartiti
 bool PlacedOwners::SeemsAlive(NodeId node) const {
   // A node whose store has failed refuses everything, so no request need wait to hear that.
   return liveness_->SeemsAlive(node) && !liveness_->DiskOf(node).failed;
+}
+
+bool PlacedOwners::ConfirmsTime(NodeId node, WallMicros wall_us) const {
+  // The other half is for the ways of the heartbeat and of the request.
+  return liveness_->ConfirmsTime(node, wall_us, kClockSkewMax / 2);
 }
 
 DiskState PlacedOwners::DiskOf(NodeId node) const { return liveness_->DiskOf(node).state; }

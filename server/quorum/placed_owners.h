@@ -23,6 +23,8 @@ class PlacedOwners final : public OwnerClient {
   void AskPage(const QuorumPartition& partition, const QuorumPartition::Owner& owner,
                const PageQuery& query, MonotonicTime until, Callback<PageAnswer> done) override;
   [[nodiscard]] bool SeemsAlive(NodeId node) const override;
+  [[nodiscard]] const RoundTrips& round_trips() const override { return liveness_->round_trips(); }
+  [[nodiscard]] bool ConfirmsTime(NodeId node, WallMicros wall_us) const override;
   [[nodiscard]] DiskState DiskOf(NodeId node) const override;
   [[nodiscard]] std::optional<QuorumPartition> Renewed(
       const QuorumPartition& partition) const override;

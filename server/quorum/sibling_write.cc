@@ -44,6 +44,7 @@ void SiblingWrite::Start() {
   std::erase_if(places_, [this](const QuorumPartition::Owner& owner) {
     return !context_->owners->SeemsAlive(owner.node);
   });
+  context_->owners->round_trips().SortNearestFirst(places_, &QuorumPartition::Owner::node);
   // This node goes first, because a local request cannot be lost.
   const auto self = std::find_if(
       places_.begin(), places_.end(),
@@ -89,8 +90,9 @@ void SiblingWrite::Ask() {
   if (value_.known) {
     StoreSeen(*value_.known, write.mutable_seen());
   }
+  const Duration timeout = kAnswerTimeout + context_->owners->round_trips().To(place_.node);
   context_->owners->Ask(
-      place_.node, std::move(request), std::min(deadline_, context_->clock->Now() + kAnswerTimeout),
+      place_.node, std::move(request), std::min(deadline_, context_->clock->Now() + timeout),
       [self = shared_from_this()](absl::StatusOr<internal::v1::OwnerAnswer> answer) {
         self->OnPlaced(std::move(answer));
       });

@@ -48,6 +48,7 @@ struct HostContext {
         notes(parts.notes),
         space(parts.space),
         caches(parts.caches),
+        round_trips(parts.round_trips),
         metrics(*runtime.metrics),
         peer_messages_dropped(runtime.metrics->GetCounter(
             {.name = "quorate_peer_messages_dropped_total",
@@ -114,6 +115,7 @@ struct HostContext {
   WriteNotes* const notes;
   DiskSpace* const space;
   CacheKeeper* const caches;
+  const RoundTrips* const round_trips;
   // Constant from the first SetReplicas on; called by several loops at once.
   std::vector<ReplicaListener*> listeners;
   HostMetrics metrics;

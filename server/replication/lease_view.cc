@@ -27,6 +27,7 @@ void LeaseSlot::Withdraw() {
 }
 
 std::optional<LeaseView> LeaseSlot::Load(MonotonicTime now) const {
+  NoteWanted();
   LeaseView view;
   view.generation = generation_;
   if ((view.generation & 1) == 0) {

@@ -47,7 +47,16 @@ class LeaseSlot {
   [[nodiscard]] std::optional<LeaseView> Load(MonotonicTime now) const;
   [[nodiscard]] bool StillHolds(const LeaseView& view, MonotonicTime now) const;
 
+  // Records that a read has wanted the lease, as Load does. Any thread may call it.
+  void NoteWanted() const {
+    if (!wanted_.load(std::memory_order_relaxed)) {
+      wanted_.store(true, std::memory_order_relaxed);
+    }
+  }
+  [[nodiscard]] bool TakeWanted() { return wanted_.exchange(false, std::memory_order_relaxed); }
+
  private:
+  mutable std::atomic<bool> wanted_{false};
   // The generation only grows. It is odd while a lease is published.
   std::atomic<uint64_t> generation_{0};
   std::atomic<int64_t> valid_until_ns_{0};

@@ -26,6 +26,7 @@
 #include "server/replication/replica_spec.h"
 #include "server/replication/replica_stats.h"
 #include "server/replication/request_trace.h"
+#include "server/runtime/round_trips.h"
 #include "server/runtime/runtime.h"
 
 namespace kv::v1 {
@@ -69,6 +70,7 @@ class ReplicaHost {
     WriteNotes* notes = nullptr;    // null: no write is sampled
     DiskSpace* space = nullptr;     // null: everything fits
     CacheKeeper* caches = nullptr;  // needed if any replica is of a cache
+    const RoundTrips* round_trips = &RoundTrips::None();
   };
 
   struct Options {

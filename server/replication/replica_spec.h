@@ -95,6 +95,16 @@ inline constexpr uint64_t kAllLoaded = UINT64_MAX;
   return ReplicaId(group.value() & ~(uint64_t{1} << 63));
 }
 
+// Returns zero if the replica is no member.
+[[nodiscard]] inline NodeId NodeOfMember(const ReplicaSpec& spec, ReplicaId replica) {
+  for (const auto& [member, node] : spec.members) {
+    if (member == replica) {
+      return node;
+    }
+  }
+  return {};
+}
+
 }  // namespace quorate
 
 #endif  // SERVER_REPLICATION_REPLICA_SPEC_H_

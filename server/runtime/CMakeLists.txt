@@ -1,12 +1,12 @@
 quorate_library(quorate_runtime
   SOURCES call_deadline.cc coroutine.cc free_port.cc log.cc metrics.cc process_stats.cc
-          pressure.cc process_memory.cc production_runtime.cc request_draw.cc volume.cc
+          pressure.cc process_memory.cc production_runtime.cc request_draw.cc round_trips.cc volume.cc
   DEPENDS quorate_common absl::statusor RocksDB::rocksdb-shared spdlog::spdlog)
 
 quorate_test(runtime_test
   SOURCES byte_rate_test.cc call_deadline_test.cc coroutine_test.cc fair_share_test.cc log_test.cc
           metrics_test.cc process_stats_test.cc process_memory_test.cc production_runtime_test.cc
-          pressure_test.cc request_draw_test.cc volume_test.cc
+          pressure_test.cc request_draw_test.cc round_trips_test.cc volume_test.cc
   DEPENDS quorate_runtime quorate_runtime_testing)
 
 # Apart, because of what it costs to compile: for the ports only.

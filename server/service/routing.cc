@@ -127,6 +127,27 @@ absl::StatusOr<const kv::v1::PartitionPlacement*> RouteKey(const ClusterView& vi
   return &placement;
 }
 
+kv::v1::ReadMode ReadModeOf(const kv::v1::RequestHeader& header,
+                            const kv::v1::KeyspacePolicy& policy) {
+  if (header.read_mode() != kv::v1::READ_MODE_UNSPECIFIED) {
+    return header.read_mode();
+  }
+  if (header.staleness_bound_ms() != 0) {
+    return kv::v1::READ_MODE_BOUNDED;
+  }
+  // The keyspace's default must not weaken a session's guarantees.
+  if (!header.session_token().entries().empty()) {
+    if (policy.read() == kv::v1::READ_MODE_ANY) {
+      return kv::v1::READ_MODE_SESSION;
+    }
+    if (policy.read() == kv::v1::READ_MODE_BOUNDED) {
+      return kv::v1::READ_MODE_LINEARIZABLE;
+    }
+  }
+  return policy.read() == kv::v1::READ_MODE_UNSPECIFIED ? kv::v1::READ_MODE_LINEARIZABLE
+                                                        : policy.read();
+}
+
 kv::v1::NodeRef NodeRefOf(const ClusterView& view, NodeId node_id) {
   kv::v1::NodeRef ref;
   ref.set_node_id(node_id.value());

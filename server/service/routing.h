@@ -34,6 +34,10 @@ using SharedView = std::shared_ptr<const ClusterView>;
     const ClusterView& view, const kv::v1::Keyspace& keyspace, const kv::v1::RequestHeader& header,
     std::string_view key);
 
+// Returns the effective read mode.
+[[nodiscard]] kv::v1::ReadMode ReadModeOf(const kv::v1::RequestHeader& header,
+                                          const kv::v1::KeyspacePolicy& policy);
+
 // A zero id gives an empty reference, and an unknown node has an empty address.
 [[nodiscard]] kv::v1::NodeRef NodeRefOf(const ClusterView& view, NodeId node_id);
 

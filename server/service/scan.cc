@@ -153,7 +153,17 @@ NodeId ScanOperation::FirstNodeOf(size_t partition) const {
     return plan_.view->self();
   }
   const NodeId leader = context_->host->LeaderOf(GroupId(placement.group_id()));
-  return !leader.IsZero() && SeemsAlive(leader) ? leader : OwnerFrom(placement, 0);
+  NodeId first = !leader.IsZero() && SeemsAlive(leader) ? leader : OwnerFrom(placement, 0);
+  if (plan_.from_replicas && context_->liveness != nullptr) {
+    const RoundTrips& trips = context_->liveness->round_trips();
+    for (const kv::v1::ReplicaRef& replica : placement.replicas()) {
+      if (const NodeId node(replica.node_id());
+          trips.To(node) < trips.To(first) && SeemsAlive(node)) {
+        first = node;
+      }
+    }
+  }
+  return first;
 }
 
 bool ScanOperation::SeemsAlive(NodeId node_id) const {
@@ -341,6 +351,9 @@ void ScanOperation::Retry(Share share, NodeId leader, const absl::Status& why) {
   share.node = !leader.IsZero() && leader != asked
                    ? leader
                    : OwnerFrom(placement, static_cast<int>(share.attempts));
+  if (plan_.from_replicas && share.node == asked && share.attempts == 1) {
+    share.node = OwnerFrom(placement, 0);  // it was asked out of turn, for being near
+  }
   const MonotonicTime now = context_->clock->Now();
   if (now + kRetryDelay >= plan_.deadline) {
     Finish(

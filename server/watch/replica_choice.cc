@@ -8,15 +8,19 @@
 namespace quorate {
 
 NodeId ReplicaChoice::Next(const kv::v1::PartitionPlacement& placement, NodeId self,
-                           absl::FunctionRef<bool(NodeId)> seems_alive) const {
+                           absl::FunctionRef<bool(NodeId)> seems_alive,
+                           const RoundTrips& trips) const {
   NodeId best;
   int best_rank = 0;
   for (const auto* replicas : {&placement.replicas(), &placement.coming()}) {
     for (const kv::v1::ReplicaRef& replica : *replicas) {
       const NodeId node(replica.node_id());
       const int rank = node == last_ ? 3 : (node == self ? 2 : 1);
-      if (rank > best_rank && std::find(failed_.begin(), failed_.end(), node) == failed_.end() &&
-          seems_alive(node)) {
+      // An incoming replica may be far behind.
+      const bool is_nearer =
+          rank == best_rank && replicas == &placement.replicas() && trips.To(node) < trips.To(best);
+      if ((rank > best_rank || is_nearer) &&
+          std::find(failed_.begin(), failed_.end(), node) == failed_.end() && seems_alive(node)) {
         best = node;
         best_rank = rank;
       }

@@ -8,11 +8,12 @@
 #include "absl/functional/function_ref.h"
 #include "kv/v1/placement.pb.h"
 #include "raft/types.h"
+#include "server/runtime/round_trips.h"
 
 namespace quorate {
 
 // Chooses the replica that a watcher polls for one partition. It stays with the one that served
-// last, which has the changes in memory. If that fails, it tries each live replica, the local one
+// last, which has the changes in memory. If that fails, it tries each live replica, the nearest
 // first, because another may still have the changes that one has dropped. It does no I/O.
 class ReplicaChoice {
  public:
@@ -24,7 +25,8 @@ class ReplicaChoice {
 
   // Returns the node to poll, or zero if this round has tried them all.
   [[nodiscard]] NodeId Next(const kv::v1::PartitionPlacement& placement, NodeId self,
-                            absl::FunctionRef<bool(NodeId)> seems_alive) const;
+                            absl::FunctionRef<bool(NodeId)> seems_alive,
+                            const RoundTrips& trips = RoundTrips::None()) const;
   // The same for messages, which every replica keeps. The leader has them first. If the replicas
   // are all too new, the one that served last may still have them, even after it has moved away.
   [[nodiscard]] NodeId NextForMessages(const kv::v1::PartitionPlacement& placement, NodeId self,

@@ -42,6 +42,12 @@ TEST_F(ReplicaChoiceTest, AsksWhoServedLastThenItsOwnThenTheLiving) {
   EXPECT_EQ(Next(), NodeId());
 }
 
+TEST_F(ReplicaChoiceTest, ANodeWithoutAReplicaAsksTheNearest) {
+  RoundTrips trips;
+  trips.Record(NodeId(1), std::chrono::milliseconds(60));
+  EXPECT_EQ(choice_.Next(placement_, NodeId(4), [](NodeId) { return true; }, trips), NodeId(2));
+}
+
 TEST_F(ReplicaChoiceTest, AGapIsBelievedWhenAllWhoLiveHaveIt) {
   dead_ = NodeId(3);
   EXPECT_EQ(Round({}), Verdict::kGap);

@@ -213,7 +213,7 @@ bool Watcher::Poll(const ClusterView& view, const kv::v1::Keyspace& keyspace, si
 NodeId Watcher::Choose(const kv::v1::PartitionPlacement& placement, NodeId self, Lane* lane) const {
   const auto seems_alive = [this](NodeId node) { return context_.liveness->SeemsAlive(node); };
   if (!plan_.poll.messages()) {
-    return lane->choice.Next(placement, self, seems_alive);
+    return lane->choice.Next(placement, self, seems_alive, context_.liveness->round_trips());
   }
   lane->group = GroupId(placement.group_id());
   lane->leader = context_.leader_of(lane->group);

@@ -319,7 +319,8 @@ MonotonicTime SimNetwork::ArrivalTime(uint32_t from, uint32_t to, Connection* co
                                       MonotonicTime left, bool keep_order) {
   Link& link = LinkOf(from, to);
   const LinkRule& rule = RuleOf(from, to, link);
-  MonotonicTime arrival = left + UniformDuration(link.random, rule.delay_min, rule.delay_max);
+  MonotonicTime arrival = left + UniformDuration(link.random, rule.delay_min, rule.delay_max) +
+                          delays_[{endpoints_[from].region, endpoints_[to].region}];
   if (rule.delay_mean != Duration::zero()) {
     arrival +=
         std::chrono::ceil<Duration>(rule.delay_mean * -std::log1p(-UniformUnit(link.random)));

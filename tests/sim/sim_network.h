@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <deque>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -85,6 +86,13 @@ class SimNetwork {
   // One way; instead of the others.
   void SetRule(const std::string& from, const std::string& to, const LinkRule& rule);
   void ClearRule(const std::string& from, const std::string& to);
+  // The distance between two regions adds to whichever rule holds. An address begins in region 0.
+  void SetRegion(const std::string& address, uint32_t region) {
+    endpoints_[NumberOf(address)].region = region;
+  }
+  void SetRoundTrip(uint32_t a, uint32_t b, Duration round_trip) {
+    delays_[{a, b}] = delays_[{b, a}] = round_trip / 2;
+  }
   // One way, on top of whichever rule holds; Heal takes it back.
   void Cut(const std::string& from, const std::string& to);
   void Heal(const std::string& from, const std::string& to);
@@ -183,6 +191,7 @@ class SimNetwork {
     uint64_t armed_sends = 0;
     std::function<void()> at_send{};
     std::vector<std::unique_ptr<Link>> links{};  // by the receiver's number
+    uint32_t region = 0;
   };
 
   // The address's number; a new one where it was never named.
@@ -221,6 +230,7 @@ class SimNetwork {
   SimScheduler* const scheduler_;
   LinkRule default_rule_;
   std::optional<LinkRule> client_rule_;
+  std::map<std::pair<uint32_t, uint32_t>, Duration> delays_;  // between regions
   PeerLimits limits_ = PeerLimits::OfProduction();
   // Only ever asked for one address.
   std::unordered_map<std::string, uint32_t> numbers_;

@@ -12,12 +12,16 @@ namespace {
 
 uint64_t EpochOf(const ClusterView* view) { return view == nullptr ? 0 : view->epoch(); }
 
+Duration ClampedMicros(int64_t time_us) {
+  constexpr int64_t kCenturyUs = int64_t{3'155'760'000} * 1'000'000;  // fits a Duration
+  return std::chrono::microseconds(std::clamp(time_us, -kCenturyUs, kCenturyUs));
+}
+
 }  // namespace
 
 // Known nodes are addressed by id, so that a node which took over another's address drops the
 // message. The remaining addresses get one without an id, which finds nodes that have moved.
-void ClusterStateGossip::SendHeartbeats(const ClusterView* view,
-                                        std::set<std::string> addresses) const {
+void ClusterStateGossip::SendHeartbeats(const ClusterView* view, std::set<std::string> addresses) {
   internal::v1::Envelope envelope;
   internal::v1::NodeHeartbeat* heartbeat = envelope.mutable_heartbeat();
   heartbeat->set_epoch(EpochOf(view));
@@ -53,23 +57,45 @@ void ClusterStateGossip::SendHeartbeats(const ClusterView* view,
       const NodeId node_id(record.node().node_id());
       if (node_id != parts_.own->id()) {
         addresses.erase(parts_.addresses->Resolve(node_id));
-        const QuietDigest led = parts_.host->LedQuietly(node_id);
-        heartbeat->mutable_quiet()->set_groups(led.groups);
-        heartbeat->mutable_quiet()->set_sum(led.sum);
-        heartbeat->set_link_is_slow(parts_.messenger->LinkStateOf(node_id).slow);
-        heartbeat->mutable_padding()->resize(
-            routes == nullptr ? 0 : routes->PaddingFor(parts_.own->id(), node_id));
-        parts_.messenger->Send(node_id, envelope);
+        SendHeartbeat(node_id, envelope);
       }
     }
   }
-  heartbeat->clear_quiet();
-  heartbeat->clear_link_is_slow();
-  heartbeat->clear_padding();
   heartbeat->clear_redis_groups();
   for (const std::string& address : addresses) {
     parts_.messenger->SendTo(address, envelope);
   }
+}
+
+void ClusterStateGossip::SendHeartbeat(NodeId node_id, internal::v1::Envelope envelope) {
+  internal::v1::NodeHeartbeat* const heartbeat = envelope.mutable_heartbeat();
+  const QuietDigest led = parts_.host->LedQuietly(node_id);
+  heartbeat->mutable_quiet()->set_groups(led.groups);
+  heartbeat->mutable_quiet()->set_sum(led.sum);
+  heartbeat->set_link_is_slow(parts_.messenger->LinkStateOf(node_id).slow);
+  if (PeerRoutes* const routes = parts_.messenger->routes()) {
+    heartbeat->mutable_padding()->resize(routes->PaddingFor(parts_.own->id(), node_id));
+  }
+  heartbeat->set_sent_us(NowUs());
+  if (const auto offset = echo_offsets_us_.extract(node_id)) {
+    heartbeat->set_echo_us(heartbeat->sent_us() + offset.mapped());
+  }
+  parts_.messenger->Send(node_id, std::move(envelope));
+}
+
+void ClusterStateGossip::MeasureRoundTrip(NodeId sender,
+                                          const internal::v1::NodeHeartbeat& heartbeat) {
+  if (heartbeat.has_sent_us()) {
+    echo_offsets_us_[sender] = heartbeat.sent_us() - NowUs();
+  }
+  if (heartbeat.has_echo_us()) {
+    parts_.liveness->round_trips().Record(
+        sender, ClampedMicros(static_cast<int64_t>(NowUs() - heartbeat.echo_us())));
+  }
+}
+
+uint64_t ClusterStateGossip::NowUs() const {
+  return static_cast<uint64_t>((clock_->Now() - MonotonicTime()) / std::chrono::microseconds(1));
 }
 
 bool ClusterStateGossip::IsAlreadyPulling(const internal::v1::Envelope& heartbeat,
@@ -106,6 +132,7 @@ void ClusterStateGossip::OnHeartbeat(const internal::v1::Envelope& envelope,
     return;
   }
   parts_.liveness->Heard(sender, heartbeat.epoch(), heartbeat.ready(), heartbeat.access_epoch());
+  MeasureRoundTrip(sender, heartbeat);
   if (parts_.redis_leaders != nullptr) {
     parts_.redis_leaders->OnHeartbeat(sender, heartbeat);
   }
@@ -113,10 +140,8 @@ void ClusterStateGossip::OnHeartbeat(const internal::v1::Envelope& envelope,
     parts_.liveness->HeardSlowLink(sender);
   }
   if (heartbeat.wall_us() > 0) {
-    constexpr int64_t kCenturyUs = int64_t{3'155'760'000} * 1'000'000;  // fits a Duration
     const int64_t ahead_us = heartbeat.wall_us() - static_cast<int64_t>(clock_->WallNow());
-    parts_.liveness->HeardClock(
-        sender, std::chrono::microseconds(std::clamp(ahead_us, -kCenturyUs, kCenturyUs)));
+    parts_.liveness->HeardClock(sender, ClampedMicros(ahead_us));
   }
   if (heartbeat.epoch() > EpochOf(view) && !IsAlreadyPulling(envelope, view)) {
     PullFrom(envelope, view);

@@ -2,6 +2,7 @@
 #define SERVER_CLUSTER_GOSSIP_CLUSTER_STATE_GOSSIP_H_
 
 #include <cstdint>
+#include <map>
 #include <set>
 #include <string>
 
@@ -50,7 +51,7 @@ class ClusterStateGossip {
       : clock_(runtime.clock), heartbeat_interval_(timing.heartbeat_interval), parts_(parts) {}
 
   // Sends a heartbeat to each node in `view` and to each remaining address.
-  void SendHeartbeats(const ClusterView* view, std::set<std::string> addresses) const;
+  void SendHeartbeats(const ClusterView* view, std::set<std::string> addresses);
   void OnHeartbeat(const internal::v1::Envelope& envelope, const ClusterView* view);
 
   void PullFrom(const internal::v1::Envelope& sender, const ClusterView* view) const;
@@ -68,6 +69,11 @@ class ClusterStateGossip {
   [[nodiscard]] bool IsAlreadyPulling(const internal::v1::Envelope& heartbeat,
                                       const ClusterView* view);
 
+  // Fills in the fields that differ between receivers, and sends the heartbeat.
+  void SendHeartbeat(NodeId node_id, internal::v1::Envelope envelope);
+  void MeasureRoundTrip(NodeId sender, const internal::v1::NodeHeartbeat& heartbeat);
+  [[nodiscard]] uint64_t NowUs() const;
+
   const Clock* const clock_;
   const Duration heartbeat_interval_;
   const Parts parts_;
@@ -78,6 +84,8 @@ class ClusterStateGossip {
     uint64_t node = 0;
     MonotonicTime at;
   } asked_;
+  // A peer's `sent_us` minus this node's time, modulo 2^64, until the next heartbeat echoes it.
+  std::map<NodeId, uint64_t> echo_offsets_us_;
   MonotonicTime next_try_{};  // when to pull a rejected state again
 };
 

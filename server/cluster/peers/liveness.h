@@ -11,13 +11,14 @@
 #include "common/mutex.h"
 #include "raft/types.h"
 #include "server/cluster/state/reported_disk.h"
+#include "server/runtime/round_trips.h"
 #include "server/runtime/runtime.h"
 
 namespace quorate {
 
-// The failure detector: records when each node last sent a heartbeat, and its disk usage and clock
-// offset. It is a hint for operators and the planner. Safety never depends on it, because a node
-// that seems dead may only be slow. Thread-safe.
+// The failure detector: records when each node last sent a heartbeat, and its disk usage, clock
+// offset and distance. It is a hint for operators and the planner. Safety never depends on it,
+// because a node that seems dead may only be slow. Thread-safe.
 class Liveness {
  public:
   struct Peer {
@@ -91,6 +92,7 @@ class Liveness {
     if (heard.size() > kClockSamples) {
       heard.pop_front();
     }
+    compared_[node_id] = {.at = clock_->Now(), .own_wall_us = clock_->WallNow()};
   }
   // Returns how far the local clock is ahead of the median of all live nodes, including this one.
   // Returns nullopt if no live peer has reported its clock.
@@ -122,6 +124,27 @@ class Liveness {
     return false;
   }
 
+  // Returns whether a heartbeat has just put the peer's wall clock within `skew` of `wall_us`. It
+  // notices if the local clock has jumped since, or if that heartbeat was held up.
+  [[nodiscard]] bool ConfirmsTime(NodeId node_id, WallMicros wall_us, Duration skew) const {
+    const MutexLock lock(&mutex_);
+    const auto compared = compared_.find(node_id);
+    if (compared == compared_.end()) {
+      return false;
+    }
+    const Duration age = clock_->Now() - compared->second.at;
+    const std::chrono::duration<double, std::micro> advanced(
+        static_cast<double>(wall_us) - static_cast<double>(compared->second.own_wall_us));
+    const auto agrees = [&](Duration ahead) {
+      return std::chrono::abs(ahead + age - advanced) <= skew;
+    };
+    const std::deque<Duration>& heard = clocks_.at(node_id);
+    return age <= dead_after_ / 2 && agrees(heard.back()) && agrees(std::ranges::max(heard));
+  }
+
+  [[nodiscard]] RoundTrips& round_trips() { return round_trips_; }
+  [[nodiscard]] const RoundTrips& round_trips() const { return round_trips_; }
+
   // Also used for the local node.
   void SetDisk(NodeId node_id, const ReportedDisk& disk) {
     const MutexLock lock(&mutex_);
@@ -136,14 +159,21 @@ class Liveness {
 
  private:
   static constexpr size_t kClockSamples = 8;
+  // When the last of a peer's `clocks_` arrived.
+  struct Comparison {
+    MonotonicTime at{};
+    WallMicros own_wall_us = 0;
+  };
 
   const Clock* const clock_;
   const Duration dead_after_;
+  RoundTrips round_trips_;
   mutable Mutex mutex_;
   std::map<NodeId, Peer> peers_ ABSL_GUARDED_BY(mutex_);
   std::map<NodeId, MonotonicTime> known_ ABSL_GUARDED_BY(mutex_);
   std::map<NodeId, MonotonicTime> slow_links_ ABSL_GUARDED_BY(mutex_);
   std::map<NodeId, std::deque<Duration>> clocks_ ABSL_GUARDED_BY(mutex_);
+  std::map<NodeId, Comparison> compared_ ABSL_GUARDED_BY(mutex_);
   std::map<NodeId, ReportedDisk> disks_ ABSL_GUARDED_BY(mutex_);
 };
 

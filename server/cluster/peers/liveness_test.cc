@@ -44,5 +44,26 @@ TEST(LivenessTest, OnlyTheClockThatDiffersFromMostIsOff) {
   EXPECT_EQ(wrong.OwnClockOffset(), std::nullopt);
 }
 
+TEST(LivenessTest, OnlyARecentHeartbeatConfirmsAClockThatHasNotJumped) {
+  ManualScheduler time;
+  time.RunFor(seconds(10));
+  Liveness liveness(&time, seconds(3));
+  const NodeId peer(2);
+  const auto confirms = [&](WallMicros wall_us) {
+    return liveness.ConfirmsTime(peer, wall_us, seconds(1));
+  };
+  EXPECT_FALSE(confirms(time.WallNow()));
+  liveness.HeardClock(peer, seconds(0));
+  time.RunFor(seconds(1));
+  EXPECT_TRUE(confirms(time.WallNow()));
+  EXPECT_FALSE(confirms(time.WallNow() + 1'100'000));
+  EXPECT_FALSE(confirms(time.WallNow() - 1'100'000));
+  time.RunFor(seconds(1));
+  EXPECT_FALSE(confirms(time.WallNow()));
+  liveness.HeardClock(peer, seconds(5));
+  liveness.HeardClock(peer, seconds(0));  // it was held up on its way
+  EXPECT_FALSE(confirms(time.WallNow()));
+}
+
 }  // namespace
 }  // namespace quorate

@@ -39,7 +39,8 @@ bool TooManyAreUnavailable(const internal::v1::ClusterState& state,
       ++unavailable;
     }
   }
-  return 2 * unavailable > available;
+  // Exactly a third may be one of three regions.
+  return 2 * unavailable > available || (2 * unavailable == available && unavailable > 1);
 }
 
 void NodeTimers::AddTo(const internal::v1::ClusterState& state, MonotonicTime now,
@@ -67,13 +68,14 @@ void NodeTimers::AddTo(const internal::v1::ClusterState& state, MonotonicTime no
   if (replaces) {
     MarkReplaced(state, now, observed);
   }
+  last_call_ = now;
 }
 
 void NodeTimers::MarkReplaced(const internal::v1::ClusterState& state, MonotonicTime now,
                               NodeObservations* observed) {
   std::optional<bool> too_many;
   for (auto& [node, seen] : *observed) {
-    const std::optional<MonotonicTime> since = timers_[node].unavailable_since;
+    std::optional<MonotonicTime>& since = timers_[node].unavailable_since;
     if (!since) {
       continue;
     }
@@ -82,6 +84,10 @@ void NodeTimers::MarkReplaced(const internal::v1::ClusterState& state, Monotonic
     }
     if (!too_many) {
       too_many = TooManyAreUnavailable(state, *observed, holders_);
+    }
+    // The pause does not count, or a region's slower nodes would be replaced as its first returns.
+    if (*too_many) {
+      since = std::min(now, *since + (now - last_call_));
     }
     // Replacing an empty node moves nothing. Without this, one that an earlier meta leader replaced
     // would count for the number of voters again.

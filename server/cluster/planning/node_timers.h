@@ -13,9 +13,9 @@
 
 namespace quorate {
 
-// Returns whether over a third of the nodes are unavailable. The cause is then more likely the
-// network than the machines, so no node is replaced. Drained nodes do not count, nor do unavailable
-// ones that `holders` (ReplicaCounts) lacks.
+// Returns whether a third of the nodes or more are unavailable, except for one of three. The cause
+// is then more likely the network than the machines, so no node is replaced. Drained nodes do not
+// count, nor do unavailable ones that `holders` (ReplicaCounts) lacks.
 [[nodiscard]] bool TooManyAreUnavailable(const internal::v1::ClusterState& state,
                                          const NodeObservations& observed,
                                          const std::map<NodeId, uint64_t>& holders);
@@ -50,6 +50,7 @@ class NodeTimers {
                     NodeObservations* observed);
 
   std::map<NodeId, Timers> timers_;
+  MonotonicTime last_call_;
   // ReplicaCounts of the state with this epoch.
   uint64_t holders_epoch_ = 0;
   std::map<NodeId, uint64_t> holders_;

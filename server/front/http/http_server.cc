@@ -35,7 +35,11 @@ HttpAnswer PageFor(const HttpHead& head, const HttpConnection& connection,
     return ReadinessPage(sources.health(), "ok", "unhealthy");
   }
   if (path == "/readyz") {
-    return ReadinessPage(sources.readiness(), "ready", "not ready");
+    NodeReadiness readiness = sources.readiness();
+    if (head.target == "/readyz?local") {
+      std::erase_if(readiness.causes, [](const auto& cause) { return cause.is_lost_contact; });
+    }
+    return ReadinessPage(readiness, "ready", "not ready");
   }
   if (path != "/metrics") {
     return TextPage(404, "this port has GET /healthz, /readyz and /metrics\n");

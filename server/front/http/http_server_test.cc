@@ -28,7 +28,8 @@ TEST(HttpServerTest, TellsHealthReadinessAndMetrics) {
                         [&] {
                           NodeReadiness readiness;
                           if (!ready) {
-                            readiness.causes = {{"no cluster yet", "run it"}, {"no disk", ""}};
+                            readiness.causes = {{"no cluster yet", "run it", true},
+                                                {"no disk", ""}};
                           }
                           return readiness;
                         },
@@ -54,6 +55,7 @@ TEST(HttpServerTest, TellsHealthReadinessAndMetrics) {
   EXPECT_EQ(not_ready->body, "not ready: no cluster yet; run it\nnot ready: no disk\n");
   EXPECT_EQ(std::string(CheckReadyOverHttp(address).message()),
             "not ready: no cluster yet; run it\nnot ready: no disk");
+  EXPECT_EQ(client.Get("/readyz?local")->body, "not ready: no disk\n");
   ready = true;
   EXPECT_EQ(client.Get("/readyz")->status, 200);
   EXPECT_TRUE(CheckReadyOverHttp(address).ok());

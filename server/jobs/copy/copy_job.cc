@@ -26,6 +26,7 @@ constexpr size_t kCopyStepsAtOnceMax = 1024;
 constexpr Duration kStepRetryTime = seconds(2);
 // A cutover is abandoned after this time, plus a little for each group.
 constexpr Duration kFenceTime = seconds(2);
+constexpr int kFenceRoundTrips = 12;
 constexpr Duration kFenceTimeOfGroup = milliseconds(2);
 // After a pass this short, little is left to copy while writes are fenced.
 constexpr Duration kShortPass = milliseconds(100);
@@ -39,8 +40,10 @@ constexpr Backoff kViewPollBackoff{milliseconds(1), milliseconds(100)};
 constexpr Backoff kFailureBackoff{milliseconds(10), milliseconds(500)};
 constexpr Backoff kStepBackoff{milliseconds(2), milliseconds(100)};
 
-Duration FenceTimeOf(const kv::v1::Keyspace& source, const kv::v1::Keyspace& target) {
-  return kFenceTime + kFenceTimeOfGroup * (source.partitions_size() + target.partitions_size());
+Duration FenceTimeOf(const kv::v1::Keyspace& source, const kv::v1::Keyspace& target,
+                     const Liveness& liveness) {
+  return kFenceTime + kFenceRoundTrips * liveness.round_trips().Longest() +
+         kFenceTimeOfGroup * (source.partitions_size() + target.partitions_size());
 }
 
 // Each source's deduplication rows go to all of its targets, within the pause.
@@ -172,7 +175,8 @@ Coroutine<> CopyJob::CopyAndCutOver() {
       Answers answers;
       settled = co_await SendToAll(
           MembersOf(*sides->view, *sides->source, 0, kPartitionsMax), settle,
-          parts_.clock->Now() + FenceTimeOf(*sides->source, *sides->target), &answers);
+          parts_.clock->Now() + FenceTimeOf(*sides->source, *sides->target, *parts_.liveness),
+          &answers);
       NoteFence(settled);
     }
   }
@@ -219,9 +223,9 @@ Coroutine<> CopyJob::CatchUp() {
     const bool is_complete = std::ranges::all_of(streams_, &Stream::caught_up);
     // On a slow link or disk no pass is short. Then it is enough that they have stopped shrinking.
     const bool is_near =
-        is_complete &&
-        (took <= kShortPass ||
-         (took > before / 10 * 9 && 2 * took < FenceTimeOf(*sides->source, *sides->target)));
+        is_complete && (took <= kShortPass ||
+                        (took > before / 10 * 9 &&
+                         2 * took < FenceTimeOf(*sides->source, *sides->target, *parts_.liveness)));
     before = is_complete ? took : Duration::max();
     if (is_near && parts_.clock->Now() >= next_fence_) {
       co_return absl::OkStatus();
@@ -240,7 +244,8 @@ Coroutine<> CopyJob::CatchUp() {
 }
 
 Coroutine<> CopyJob::FenceAndLoad(Sides sides) {
-  const MonotonicTime deadline = parts_.clock->Now() + FenceTimeOf(*sides.source, *sides.target);
+  const MonotonicTime deadline =
+      parts_.clock->Now() + FenceTimeOf(*sides.source, *sides.target, *parts_.liveness);
   CopyCommand fence;
   fence.set_kind(CopyCommand::KIND_FENCE);
   fence.set_request_bytes_max(CarriedBytesMax(*sides.source, *sides.target));
@@ -280,7 +285,8 @@ Coroutine<> CopyJob::ProposeStep(CopyStep::Kind kind) {
 }
 
 Coroutine<> CopyJob::ProposeAndAwait(internal::v1::ClusterCommand command) {
-  CO_TRY(parts_.partition_client->Propose(std::move(command), kFenceTime));
+  CO_TRY(parts_.partition_client->Propose(
+      std::move(command), kFenceTime + 2 * parts_.liveness->round_trips().Longest()));
   for (int polls = 0; CurrentKeyspaces().ok(); ++polls) {
     co_await SleepUntil(parts_.clock->Now() + kViewPollBackoff.Delay(polls / 8));
   }

@@ -82,15 +82,6 @@ Group::Group(HostContext* context, DeadlineQueue* deadlines, const ImpairedNodes
   }
 }
 
-NodeId Group::NodeOf(ReplicaId replica) const {
-  for (const auto& [member, node] : spec_.members) {
-    if (member == replica) {
-      return node;
-    }
-  }
-  return NodeId();
-}
-
 void Group::UpdateSpec(ReplicaSpec spec) {
   if (spec.self != spec_.self) {
     return;
@@ -148,10 +139,11 @@ void Group::Tick(MonotonicTime now) {
     }
     leadership_.YieldIfDamaged(spec_, &node_, now);
     leadership_.YieldIfImpaired(spec_, awaits_space_, &node_, now, [&] { LogTime(now); });
+    leadership_.ReturnToPreferred(spec_, &node_, now, [&] { LogTime(now); });
   }
   if (ticks_ % kTicksBetweenLogChecks == 0) {
     Maintain(now);
-    leadership_.ReturnToPreferred(spec_, &node_, now, [&] { LogTime(now); });
+    distance_.Tick(spec_, *context_->round_trips, &slot_->lease, &node_, now);
   }
   if (MustStayAwake()) {
     node_.Wake(now);
@@ -290,6 +282,7 @@ void Group::Read(std::shared_ptr<ReadRequest> request, MonotonicTime now) {
     request->Refuse(*refusal);
     return;
   }
+  slot_->lease.NoteWanted();
   if (node_.CurrentLease(now)) {
     reads_.ServeUnderLease(std::move(request));
   } else {

@@ -16,6 +16,7 @@
 #include "server/replication/raft_groups/apply_backlog.h"
 #include "server/replication/raft_groups/command_times.h"
 #include "server/replication/raft_groups/expiry_pace.h"
+#include "server/replication/raft_groups/group_distance.h"
 #include "server/replication/raft_groups/group_publisher.h"
 #include "server/replication/raft_groups/inflight_reads.h"
 #include "server/replication/raft_groups/inflight_writes.h"
@@ -113,7 +114,7 @@ class Group : public std::enable_shared_from_this<Group> {
 
  private:
   [[nodiscard]] bool InService() const { return fault_.empty() && !stopped_; }
-  [[nodiscard]] NodeId NodeOf(ReplicaId replica) const;
+  [[nodiscard]] NodeId NodeOf(ReplicaId replica) const { return NodeOfMember(spec_, replica); }
   // Returns whether work outside the Raft core still needs ticks to progress.
   [[nodiscard]] bool MustStayAwake() const;
   // These keep the disk from filling (group_space.cc).
@@ -192,6 +193,7 @@ class Group : public std::enable_shared_from_this<Group> {
   LockWaiters lock_waiters_;
   WritePause pause_;
   LeadershipControl leadership_;
+  GroupDistance distance_;
   MembershipDriver membership_;
   SnapshotInstaller snapshots_;
   LogCompaction log_compaction_;

@@ -14,13 +14,12 @@ bool Leads(const raft::RaftNode& node) { return node.role() == raft::Role::kLead
 
 // A transfer that fails has refused writes for an election timeout, so the next waits this many.
 constexpr int kTimeoutsBetweenYields = 8;
+constexpr Duration kFollowerWriteTime = std::chrono::milliseconds(50);
+constexpr Duration kFitnessCheckInterval = std::chrono::seconds(1);
 
 auto RankOf(ReplicaId replica, const ReplicaSpec& spec, const ImpairedNodes& impaired) {
-  const auto member =
-      std::ranges::find(spec.members, replica, &std::pair<ReplicaId, NodeId>::first);
-  return (member == spec.members.end() ? Impairment{.dead = true}
-                                       : ImpairmentOf(impaired, member->second))
-      .Rank();
+  const NodeId node = NodeOfMember(spec, replica);
+  return (node.IsZero() ? Impairment{.dead = true} : ImpairmentOf(impaired, node)).Rank();
 }
 
 }  // namespace
@@ -184,13 +183,26 @@ void LeadershipControl::ReturnToPreferred(const ReplicaSpec& spec, raft::RaftNod
   if (!Leads(*node) || wanted == spec.self || handing_over_ != nullptr || spec.moving ||
       RankOf(wanted, spec, *impaired_) > RankOf(spec.self, spec, *impaired_)) {
     preferred_.Restart();
+    expected_match_.reset();
+    return;
+  }
+  if (now < next_fitness_check_) {
     return;
   }
   const raft::RaftStatus status = node->Status();
+  // Under writes, a distant follower has at best the commit index of one round trip ago.
+  const Duration round_trip = context_->round_trips->To(spec.members.front().second);
+  if (!expected_match_ && round_trip > Duration::zero()) {
+    expected_match_ = status.commit;
+    next_fitness_check_ = now + round_trip + kFollowerWriteTime;
+    return;
+  }
+  const raft::LogIndex expected = std::exchange(expected_match_, {}).value_or(status.commit);
+  next_fitness_check_ = now + kFitnessCheckInterval;
   const bool fit = std::any_of(status.followers.begin(), status.followers.end(),
                                [&](const raft::FollowerProgress& member) {
                                  return member.replica == wanted && member.recently_active &&
-                                        !member.log_unavailable && member.match >= status.commit;
+                                        !member.log_unavailable && member.match >= expected;
                                });
   if (!preferred_.IsDue(fit, now)) {
     return;

@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string_view>
 
 #include "absl/functional/function_ref.h"
@@ -87,6 +88,9 @@ class LeadershipControl {
   std::shared_ptr<void> handing_over_;
   std::shared_ptr<TransferRequest> transferring_;
   PreferredLeader preferred_;
+  // At the next check, the preferred leader must have this index. Unset: that check only sets it.
+  std::optional<raft::LogIndex> expected_match_;
+  MonotonicTime next_fitness_check_;
   // The DamageList's counts at the last check, for the node and for this group.
   uint64_t damage_seen_on_node_ = 0;
   uint64_t damage_seen_ = 0;

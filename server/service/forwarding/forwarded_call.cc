@@ -61,6 +61,18 @@ std::optional<Destination> DestinationOf(const ForwardingContext& context,
   return std::nullopt;
 }
 
+// A wrong guess costs one refusal, which names the leader.
+bool IsForAnyReplica(const internal::v1::ForwardedRequest& request,
+                     const kv::v1::KeyspacePolicy& policy) {
+  if (!request.has_get() && (!request.has_execute() || Writes(request))) {
+    return false;
+  }
+  const kv::v1::ReadMode mode =
+      ReadModeOf(request.has_get() ? request.get().header() : request.execute().header(), policy);
+  // Not a session read: a replica that lags would hold it until its deadline.
+  return mode == kv::v1::READ_MODE_ANY || mode == kv::v1::READ_MODE_BOUNDED;
+}
+
 }  // namespace
 
 ForwardedCall::ForwardedCall(ForwardingContext* context, CallContext call,
@@ -110,7 +122,8 @@ void ForwardedCall::Step() {
     done_(context_->Aborted());
     return;
   }
-  const LeaderSearch::Step step = context_->Next(*destination, &search_);
+  const LeaderSearch::Step step = context_->Next(
+      *destination, &search_, IsForAnyReplica(request_, destination->keyspace->policy()));
   const ForwardingContext::Parts& parts = context_->parts();
   if (!step.ask.IsZero()) {
     Ask(step.ask);

@@ -1,6 +1,7 @@
 #include "server/service/forwarding/forwarding_context.h"
 
 #include <algorithm>
+#include <span>
 #include <string>
 #include <utility>
 
@@ -56,15 +57,22 @@ std::optional<Destination> ForwardingContext::Find(GroupId group) const {
       .view = *std::move(view), .keyspace = place.keyspace, .placement = place.placement};
 }
 
-LeaderSearch::Step ForwardingContext::Next(const Destination& destination, LeaderSearch* search) {
+LeaderSearch::Step ForwardingContext::Next(const Destination& destination, LeaderSearch* search,
+                                           bool any_replica) {
   std::atomic<uint64_t>& named = leader_hints_[destination.group().value() % kLeaderHints];
   if (const NodeId leader = LeaderNamedIn(search->refusal()); !leader.IsZero()) {
     named.store(leader.value(), std::memory_order_relaxed);
   }
   std::vector<NodeId> nodes = NodesThatMayLead(*destination.placement);
-  const auto first =
-      std::find(nodes.begin(), nodes.end(), NodeId(named.load(std::memory_order_relaxed)));
-  std::rotate(nodes.begin(), first, nodes.end());
+  // Incoming replicas stay last for a read, since they may be far behind.
+  const auto current = static_cast<size_t>(destination.placement->replicas_size());
+  const auto preferred =
+      std::span(nodes).first(any_replica ? std::min(current, nodes.size()) : nodes.size());
+  std::ranges::rotate(preferred,
+                      std::ranges::find(preferred, NodeId(named.load(std::memory_order_relaxed))));
+  if (any_replica) {
+    parts_.round_trips->SortNearestFirst(preferred);
+  }
   return search->Next(
       nodes, [this](NodeId node) { return parts_.client->Reaches(node); }, parts_.clock->Now());
 }

@@ -11,6 +11,7 @@
 #include "kv/v1/key_value.pb.h"
 #include "raft/types.h"
 #include "server/cluster/state/cluster_view.h"
+#include "server/runtime/round_trips.h"
 #include "server/runtime/runtime.h"
 #include "server/service/forwarding/forwarding_client.h"
 #include "server/service/forwarding/leader_search.h"
@@ -37,6 +38,7 @@ class ForwardingContext {
     Executor* control;
     const PublishedView* view;
     ForwardingClient* client;
+    const RoundTrips* round_trips = &RoundTrips::None();
   };
 
   explicit ForwardingContext(const Parts& parts) : parts_(parts) {}
@@ -48,7 +50,9 @@ class ForwardingContext {
                                                 std::string_view key) const;
   // Likewise, for a raft partition, which may be hidden.
   [[nodiscard]] std::optional<Destination> Find(GroupId group) const;
-  [[nodiscard]] LeaderSearch::Step Next(const Destination& destination, LeaderSearch* search);
+  // With `any_replica`, the search begins at the nearest replica, not at the likely leader.
+  [[nodiscard]] LeaderSearch::Step Next(const Destination& destination, LeaderSearch* search,
+                                        bool any_replica = false);
   // Returns the error for a failed search, with the last rejection and the unreachable nodes.
   [[nodiscard]] absl::Status NotFound(const Destination& destination,
                                       const LeaderSearch& search) const;

@@ -40,6 +40,11 @@ quorate_test(sim_pressure_test
   SOURCES filling_disk_test.cc overload_test.cc rewrites_test.cc ${QUORATE_SIM_MAIN}
   DEPENDS quorate_kvctl quorate_sim_run)
 
+quorate_test(sim_regions_test
+  LABELS sim-fast
+  SOURCES regions_test.cc ${QUORATE_SIM_MAIN}
+  DEPENDS quorate_sim_run)
+
 quorate_test(sim_redis_test
   LABELS sim-fast
   SOURCES redis_collections_test.cc redis_test.cc ${QUORATE_SIM_MAIN}

@@ -129,6 +129,7 @@ absl::Status SetKnobs(const Kinds& kinds, const PlanOptions& options, SeededRand
     knobs->advice = 1;
     knobs->machines_lost = Chance(random, 0.25) ? 1 + UniformBelow(random, knobs->nodes - 1) : 0;
     knobs->recover_all = Chance(random, 0.6) ? 1 : 0;
+    knobs->round_trip_ms = Chance(random, 0.15) ? 12 + UniformBelow(random, 20) : 0;
   }
   for (const auto& [name, value] : options.settings) {
     status.Update(SetKnob(name, value, knobs));

@@ -143,6 +143,10 @@ class Runner {
       replication.chunks = {.whole_bytes_max = 80, .chunk_bytes = knobs.chunk_bytes};
     }
     cluster_.SetRelays(knobs.relay != 0);
+    for (uint32_t machine = 1; machine <= cluster_.size() && knobs.round_trip_ms > 0; ++machine) {
+      network_.SetRegion(SimCluster::AddressOf(machine), machine % 3);
+      network_.SetRoundTrip(machine % 3, (machine + 1) % 3, milliseconds(knobs.round_trip_ms));
+    }
     for (uint32_t node = 1; node <= cluster_.size(); ++node) {
       cluster_.machine(node).disk().SetSize(uint64_t{1} << 40);
     }

@@ -82,6 +82,8 @@ struct Knobs {
   uint64_t watch_page_bytes = 0;
   // Messages go around a cut link. 0: then the protocols meet partial partitions for longer.
   uint64_t relay = 1;
+  // The round trip between three regions, over which the machines are spread. Clients are in one.
+  uint64_t round_trip_ms = 0;
   // Request ids that a partition remembers; 0: as nodes do by default.
   uint64_t request_rows_max = 0;
   // Writes over 80 bytes are logged in chunks of this size; 0: as nodes do by default.

@@ -12,6 +12,27 @@
 
 namespace quorate::sim {
 
+constexpr const char* kSummed[] = {"quorate_snapshots_sent_total",
+                                   "quorate_admission_refused_total",
+                                   "quorate_snapshot_sent_bytes_total",
+                                   "quorate_snapshots_installed_total",
+                                   "quorate_snapshots_resumed_total",
+                                   "quorate_peer_envelopes_damaged_total",
+                                   "quorate_repair_keys_total",
+                                   "quorate_data_checks_total",
+                                   "quorate_hints_brought_total",
+                                   "quorate_purged_marks_total",
+                                   "quorate_requests_passed_total",
+                                   "quorate_requests_passed_unanswered_total",
+                                   "quorate_expired_records_total",
+                                   "quorate_watch_resets_total",
+                                   "quorate_watch_events_total",
+                                   "quorate_changes_stored_bytes_total",
+                                   "quorate_prefetches_total",
+                                   "quorate_reads_from_disk_total",
+                                   "quorate_transaction_conflicts_total",
+                                   "quorate_transactions_recovered_total"};
+
 SimCluster::SimCluster(SimScheduler* scheduler, SimNetwork* network, uint32_t nodes,
                        const SimThreads& threads)
     : scheduler_(scheduler), network_(network), founders_(nodes) {
@@ -59,11 +80,10 @@ absl::Status SimCluster::Start(uint32_t node) {
   }
   NodeOptions options;
   options.data_dir = machine.runtime->data_directory();
-  options.client_address = AddressOf(node);
-  options.peer_address = AddressOf(node);
-  options.http_address = AddressOf(node);
+  options.client_address = options.peer_address = options.http_address = AddressOf(node);
   options.join = Addresses();
   options.join.resize(founders_);
+  options.zone = machine.zone;
   options.version = "simulated";
   options.requires_tls = requires_tls_;
   options.scripts = redis::NewLuaRunner;

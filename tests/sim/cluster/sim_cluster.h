@@ -139,6 +139,7 @@ class SimCluster {
   // So many of the first machines found the cluster; by default all. Set before any is started.
   [[nodiscard]] uint32_t founders() const { return founders_; }
   void SetFounders(uint32_t founders) { founders_ = founders; }
+  void SetZone(uint32_t node, std::string zone) { At(node).zone = std::move(zone); }
   [[nodiscard]] bool IsRunning(uint32_t node) const { return At(node).node != nullptr; }
   // It runs, is not about to stop, and its disk is neither slowed nor failing.
   [[nodiscard]] bool IsWell(uint32_t node);
@@ -191,26 +192,6 @@ class SimCluster {
   [[nodiscard]] bool repairs() const { return repair_.interval < std::chrono::minutes(1); }
   // A counter of the nodes' metrics, summed up over all nodes and lives; one of kSummed.
   [[nodiscard]] uint64_t Sum(const std::string& metric) const;
-  static constexpr const char* kSummed[] = {"quorate_snapshots_sent_total",
-                                            "quorate_admission_refused_total",
-                                            "quorate_snapshot_sent_bytes_total",
-                                            "quorate_snapshots_installed_total",
-                                            "quorate_snapshots_resumed_total",
-                                            "quorate_peer_envelopes_damaged_total",
-                                            "quorate_repair_keys_total",
-                                            "quorate_data_checks_total",
-                                            "quorate_hints_brought_total",
-                                            "quorate_purged_marks_total",
-                                            "quorate_requests_passed_total",
-                                            "quorate_requests_passed_unanswered_total",
-                                            "quorate_expired_records_total",
-                                            "quorate_watch_resets_total",
-                                            "quorate_watch_events_total",
-                                            "quorate_changes_stored_bytes_total",
-                                            "quorate_prefetches_total",
-                                            "quorate_reads_from_disk_total",
-                                            "quorate_transaction_conflicts_total",
-                                            "quorate_transactions_recovered_total"};
 
  private:
   struct Machine {
@@ -220,6 +201,7 @@ class SimCluster {
     std::shared_ptr<ServedWatches> watches{};    // ends before its node
     std::shared_ptr<SimRedisPort> redis_port{};  // so does this
     bool started_before = false;
+    std::string zone{};
   };
 
   Machine& At(uint32_t node) { return machines_.at(node - 1); }

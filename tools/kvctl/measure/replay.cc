@@ -62,17 +62,43 @@ ReadPath AsMeasured(const RequestSample& read) {
   return path;
 }
 
-// A coordinator asks itself and the first live owners, and after `hedge` all others.
-ReadPath ByQuorum(const RequestSample& read, size_t needed, double hedge) {
+// The distance from a coordinator to an owner, as nodes measure it (server/runtime/round_trips.h).
+using DistancesMs = std::map<std::pair<uint64_t, uint64_t>, double>;
+
+DistancesMs DistancesIn(const std::vector<RequestSample>& reads) {
+  constexpr double kStepMs = 5;
+  DistancesMs distances;
+  for (const RequestSample& read : reads) {
+    for (const ReplicaSample& replica : read.replicas()) {
+      const double time = replica.node_id() == read.node_id() ? 0 : RoundTripMs(replica);
+      double& lowest =
+          distances.try_emplace({read.node_id(), replica.node_id()}, kNever).first->second;
+      lowest = std::min(lowest, std::floor(time / kStepMs) * kStepMs);
+    }
+  }
+  return distances;
+}
+
+// A coordinator asks itself and the nearest live owners. If they are `hedge` late, it asks all.
+ReadPath ByQuorum(const RequestSample& read, const DistancesMs& distances, size_t needed,
+                  double hedge) {
+  const auto distance = [&](const ReplicaSample* replica) {
+    return distances.at({read.node_id(), replica->node_id()});
+  };
   std::vector<const ReplicaSample*> order;
   for (const ReplicaSample& replica : read.replicas()) {
     if (replica.has_answered_us()) {
-      order.insert(replica.node_id() == read.node_id() ? order.begin() : order.end(), &replica);
+      order.insert(replica.node_id() == read.node_id()
+                       ? order.begin()
+                       : std::ranges::upper_bound(order, distance(&replica), {}, distance),
+                   &replica);
     }
   }
   std::multimap<double, std::pair<uint64_t, double>> answers;
+  double farthest = 0;
   for (size_t i = 0; i < order.size(); ++i) {
-    const double asked = i < needed ? 0 : hedge;
+    farthest = i < needed ? distance(order[i]) : farthest;
+    const double asked = i < needed ? 0 : farthest + hedge;
     answers.emplace(asked + RoundTripMs(*order[i]),
                     std::pair(order[i]->node_id(), asked + Ms(order[i]->arrived_us())));
   }
@@ -129,10 +155,12 @@ ReadPath ByRaft(const RequestSample& read, const Policy& present, const Policy& 
 std::vector<ReadPath> ReplayReads(const std::vector<RequestSample>& reads, const Policy& present,
                                   const Policy& policy) {
   const size_t needed = client::OwnersIn(policy.read_quorum, policy.replicas);
+  const DistancesMs distances = DistancesIn(reads);
   Distribution round_trips;
   for (const RequestSample& read : reads) {
-    for (const auto& [node, when] : ByQuorum(read, needed, kNever).nodes) {
-      round_trips.Add(RoundTripMs(*ReplicaAt(read, node)), read.weight());
+    for (const auto& [node, when] : ByQuorum(read, distances, needed, kNever).nodes) {
+      round_trips.Add(RoundTripMs(*ReplicaAt(read, node)) - distances.at({read.node_id(), node}),
+                      read.weight());
     }
   }
   const double hedge = std::clamp<double>(round_trips.Percentile(0.95), kHedgeMsMin, kHedgeMsMax);
@@ -140,7 +168,7 @@ std::vector<ReadPath> ReplayReads(const std::vector<RequestSample>& reads, const
   paths.reserve(reads.size());
   for (const RequestSample& read : reads) {
     paths.push_back(HasQuorums(policy)
-                        ? ByQuorum(read, needed, hedge)
+                        ? ByQuorum(read, distances, needed, hedge)
                         : ByRaft(read, present, policy, static_cast<int>(paths.size())));
   }
   return paths;

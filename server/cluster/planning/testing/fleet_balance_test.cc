@@ -302,13 +302,19 @@ TEST(FleetBalanceTest, RepairLeavesThreeNodesTheirThreeVoters) {
   EXPECT_EQ(timed.fleet.state().meta_replicas_size(), 3);
 }
 
-TEST_F(SixNodesTest, WithOverAThirdSilentAnOperatorDecides) {
+TEST_F(SixNodesTest, WithAThirdSilentAnOperatorDecides) {
   for (const uint64_t node : {1, 2, 6}) {
     SetLife(node, NodeLife::kGone);
   }
   EXPECT_EQ(Pass(minutes(20)), 0);
   SetLife(2, NodeLife::kUp);
-  EXPECT_GT(Pass(seconds(5)), 0);
+  EXPECT_EQ(Pass(minutes(20)), 0);
+  SetLife(1, NodeLife::kUp);
+  EXPECT_EQ(Pass(minutes(4)), 0) << "the pause does not count";
+  SetLife(1, NodeLife::kGone);
+  EXPECT_EQ(Pass(seconds(10)), 0);
+  SetLife(1, NodeLife::kUp);
+  EXPECT_GT(Pass(minutes(2)), 0) << "a flapping node must not prevent repair";
 }
 
 TEST_F(SixNodesTest, ANodeThatWasReplacedCountsForNothingUnderTheNextMetaLeader) {
