@@ -8,6 +8,7 @@
 #include "server/cluster/state/former_owners.h"
 #include "server/cluster/state/keyspace_policy.h"
 #include "server/runtime/log.h"
+#include "server/runtime/round_trips.h"
 #include "server/storage/log_writer.h"
 
 namespace quorate {
@@ -23,7 +24,18 @@ constexpr Duration kAnswerTimeout = std::chrono::seconds(2);
 constexpr Duration kPauseAfterFailure = std::chrono::milliseconds(200);
 constexpr Duration kSettledEvery = std::chrono::seconds(1);
 constexpr uint64_t kPageEntries = 256;
-constexpr uint32_t kPageBytes = 256u << 10;
+constexpr size_t kPageBytes = size_t{256} << 10;
+// A distant source's pages grow until one takes this many round trips, of which the link idles for
+// one. Clients' requests on the same connection may wait for the others.
+constexpr int kRoundTripsPerPage = 3;
+// Otherwise a write with a ttl would arrive so late that its clock seems wrong.
+constexpr Duration kWaitBehindPageMax = std::chrono::milliseconds(300);
+constexpr size_t kDistantPageBytesMax = size_t{4} << 20;
+constexpr size_t kDistantPagesBytesMax = size_t{6} << 20;  // of all transfers
+// An entry takes about this much memory, however small it is.
+constexpr size_t kCopiedEntryBytes = 128;
+// A source refuses until it learns of the move, which is no reason to turn to a distant one.
+constexpr uint64_t kNearFailuresMax = 10;
 
 bool IsIn(const Replicas& replicas, uint64_t owner) {
   return std::any_of(replicas.begin(), replicas.end(), [owner](const kv::v1::ReplicaRef& replica) {
@@ -31,11 +43,17 @@ bool IsIn(const Replicas& replicas, uint64_t owner) {
   });
 }
 
-// A page is one command, because a short queue would never admit that many single writes.
-internal::v1::Command MergesOfPage(ReadPageResponse page, uint64_t epoch, bool siblings) {
+// Takes a small page's worth of entries, from `first` on. They are one command, because a short
+// queue would never admit that many single writes.
+internal::v1::Command TakeMerges(ReadPageResponse& page, int first, uint64_t epoch, bool siblings) {
   internal::v1::Command command;
-  for (int i = 0; i < page.entries_size(); ++i) {
+  size_t bytes = 0;
+  for (int i = first; i < page.entries_size(); ++i) {
     kv::v1::ScanEntry& entry = *page.mutable_entries(i);
+    bytes += std::max(entry.key().size() + entry.value().size(), kCopiedEntryBytes);
+    if (i > first && bytes > kPageBytes) {
+      break;
+    }
     internal::v1::MergeCommand& merge = *command.mutable_merges()->add_merges();
     merge.set_key(std::move(*entry.mutable_key()));
     merge.set_value(std::move(*entry.mutable_value()));
@@ -127,6 +145,9 @@ std::unique_ptr<OwnerStream::Transfer> OwnerStream::PlanTransfer(
       std::ranges::partition(transfer->sources, [leaving](const Source& source) {
         return source.owner == leaving->incarnation();
       });
+      for (Source& source : transfer->sources) {
+        source.goes_first = source.owner == leaving->incarnation();
+      }
     }
   }
   return transfer;
@@ -141,23 +162,41 @@ bool OwnerStream::IsComplete(const Transfer& transfer) {
          transfer.fenced.size() + static_cast<size_t>(only_quarantined) >= transfer.to_refuse;
 }
 
+OwnerStream::Source* OwnerStream::NextSource(Transfer& transfer) const {
+  // Sources at the same distance take turns, and so do those that keep failing.
+  const auto rank = [this](const Source& source) {
+    const bool keeps_failing =
+        source.failures >= (parts_.owners->SeemsAlive(source.node) ? kNearFailuresMax : 1);
+    const Duration distance =
+        source.goes_first ? Duration::zero() : parts_.owners->round_trips().To(source.node);
+    return std::pair(keeps_failing ? Duration::max() : distance, source.last_attempt);
+  };
+  Source* best = nullptr;
+  for (Source& source : transfer.sources) {
+    if (!transfer.read.contains(source.owner) && !transfer.quarantined.contains(source.owner) &&
+        (best == nullptr || rank(source) < rank(*best))) {
+      best = &source;
+    }
+  }
+  return best;
+}
+
 Coroutine<> OwnerStream::Run(Transfer* transfer) {
-  size_t next = 0;
+  uint64_t attempts = 0;
   while (!IsComplete(*transfer)) {
-    if (transfer->read.size() + transfer->quarantined.size() == transfer->sources.size()) {
+    Source* const source = NextSource(*transfer);
+    if (source == nullptr) {
       // Retry until a quarantined source is rebuilt, or its node is removed.
       transfer->quarantined.clear();
       co_await SleepUntil(After(kPauseAfterFailure));
       continue;
     }
-    const Source source = transfer->sources[next++ % transfer->sources.size()];
-    if (transfer->read.contains(source.owner) || transfer->quarantined.contains(source.owner)) {
-      continue;
-    }
+    source->last_attempt = ++attempts;
     const absl::Status copied = co_await CopyFrom(transfer, source);
     if (copied.ok()) {
-      transfer->read.insert(source.owner);
+      transfer->read.insert(source->owner);
     } else {
+      ++source->failures;
       co_await SleepUntil(After(kPauseAfterFailure));
     }
   }
@@ -177,60 +216,103 @@ Coroutine<> OwnerStream::Run(Transfer* transfer) {
   }
 }
 
-Coroutine<> OwnerStream::Fence(Transfer* transfer, Source source) {
+Coroutine<> OwnerStream::Fence(Transfer* transfer, const Source* source) {
   OwnerRequest request;
   request.mutable_fence();
-  request.set_owner(source.owner);
+  request.set_owner(source->owner);
   request.set_group_id(transfer->group);
   request.set_placement_epoch(transfer->epoch);
   CO_ASSIGN(const OwnerAnswer answer, Await<OwnerAnswer>([&](auto done) {
-              parts_.owners->Ask(source.node, request, After(kAnswerTimeout), std::move(done));
+              parts_.owners->Ask(source->node, request, After(kAnswerTimeout), std::move(done));
             }));
   if (answer.out()) {
-    transfer->quarantined.insert(source.owner);
+    transfer->quarantined.insert(source->owner);
   }
   co_return absl::Status(static_cast<absl::StatusCode>(answer.code()), answer.message());
 }
 
-Coroutine<> OwnerStream::CopyFrom(Transfer* transfer, Source source) {
+Coroutine<> OwnerStream::CopyFrom(Transfer* transfer, Source* source) {
   CO_TRY(Fence(transfer, source));
-  transfer->fenced.insert(source.owner);
-  ReadPageRequest request;
-  request.set_group_id(GroupOfOwner(ReplicaId(source.owner)).value());
-  request.set_partition_group_id(transfer->group);
-  request.set_placement_epoch(transfer->epoch);
-  request.set_limit(kPageEntries);
-  request.set_page_bytes(kPageBytes);
+  transfer->fenced.insert(source->owner);
+  Reading reading;
   while (true) {
-    CO_ASSIGN(ReadPageResponse page, Await<ReadPageResponse>([&](auto done) {
-                parts_.pages->Ask(source.node, request, After(kAnswerTimeout), std::move(done));
-              }));
-    if (!page.served()) {
-      co_return absl::UnavailableError("the source did not serve the page");
+    if (!reading.page) {
+      CO_TRY(Fetch(transfer, source, source->next_key, &reading));
     }
+    ReadPageResponse page = *std::exchange(reading.page, std::nullopt);
     if (page.entries().empty()) {
       co_return absl::OkStatus();
     }
-    const size_t bytes = page.ByteSizeLong();
-    bytes_.Add(bytes);
-    rate_.Spend(bytes, parts_.clock->Now());
-    const MonotonicTime paid_at = rate_.free_at();
-    const std::string next = page.more() ? page.entries().rbegin()->key() + '\0' : "";
-    internal::v1::Command merges =
-        MergesOfPage(std::move(page), transfer->epoch, transfer->siblings);
-    const auto written = co_await Await<WriteAnswer>([&](auto done) {
-      parts_.host->Write(GroupOfOwner(transfer->self), std::move(merges),
-                         {.deadline = After(kAnswerTimeout)}, std::move(done));
+    const std::string next = page.entries().rbegin()->key() + '\0';
+    const MonotonicTime paid_at = reading.paid_at;
+    const bool is_distant = parts_.owners->round_trips().To(source->node) > Duration::zero();
+    const size_t steps = is_distant && page.more() ? 2 : 1;
+    auto store_and_fetch = ForEachIndex(steps, steps, [&](size_t step) {
+      return step == 0 ? Store(transfer, source, &page) : Fetch(transfer, source, next, &reading);
     });
+    const absl::Status status = co_await store_and_fetch;
     co_await SleepUntil(paid_at);
-    if (!written.ok() || written->result.fenced()) {
-      co_await SleepUntil(After(kPauseAfterFailure));  // then fetch the same page again
-    } else if (next.empty()) {
-      co_return absl::OkStatus();
-    } else {
-      request.set_begin(next);
+    if (absl::IsAborted(status)) {
+      reading.page.reset();  // it would leave a gap
+      reading.page_bytes = 0;
+      co_await SleepUntil(After(kPauseAfterFailure));
+    } else if (!status.ok() || !page.more()) {
+      co_return status;
     }
   }
+}
+
+Coroutine<> OwnerStream::Fetch(const Transfer* transfer, const Source* source, std::string begin,
+                               Reading* reading) {
+  co_await SleepUntil(reading->paid_at);
+  const Duration round_trip = parts_.owners->round_trips().To(source->node);
+  const Duration wanted =
+      std::min(kRoundTripsPerPage * round_trip, round_trip + kWaitBehindPageMax);
+  const size_t share =
+      std::min<size_t>(kDistantPagesBytesMax, parts_.bytes_per_second) / transfers_.size();
+  const size_t page_bytes =
+      std::max(kPageBytes, std::min({reading->page_bytes, kDistantPageBytesMax, share}));
+  ReadPageRequest request;
+  request.set_group_id(GroupOfOwner(ReplicaId(source->owner)).value());
+  request.set_partition_group_id(transfer->group);
+  request.set_placement_epoch(transfer->epoch);
+  request.set_begin(std::move(begin));
+  request.set_limit(wanted > Duration::zero() ? page_bytes / kCopiedEntryBytes : kPageEntries);
+  request.set_page_bytes(static_cast<uint32_t>(page_bytes));
+  const MonotonicTime asked = parts_.clock->Now();
+  CO_ASSIGN(ReadPageResponse page, Await<ReadPageResponse>([&](auto done) {
+              parts_.pages->Ask(source->node, request, After(kAnswerTimeout + 2 * wanted),
+                                std::move(done));
+            }));
+  if (!page.served()) {
+    co_return absl::UnavailableError("the source did not serve the page");
+  }
+  const size_t bytes = page.ByteSizeLong();
+  bytes_.Add(bytes);
+  rate_.Spend(bytes, asked);
+  reading->paid_at = rate_.free_at();
+  const Duration took = std::max({parts_.clock->Now() - asked, round_trip, Duration(1)});
+  reading->page_bytes = static_cast<size_t>(wanted * static_cast<int64_t>(page_bytes) / took);
+  reading->page = std::move(page);
+  co_return absl::OkStatus();
+}
+
+Coroutine<> OwnerStream::Store(const Transfer* transfer, Source* source, ReadPageResponse* page) {
+  for (int taken = 0; taken < page->entries_size();) {
+    internal::v1::Command command = TakeMerges(*page, taken, transfer->epoch, transfer->siblings);
+    taken += command.merges().merges_size();
+    std::string next_key = command.merges().merges().rbegin()->key() + '\0';
+    const auto written = co_await Await<WriteAnswer>([&](auto done) {
+      parts_.host->Write(GroupOfOwner(transfer->self), std::move(command),
+                         {.deadline = After(kAnswerTimeout)}, std::move(done));
+    });
+    if (!written.ok() || written->result.fenced()) {
+      co_return absl::AbortedError("the new owner did not store the records");
+    }
+    source->next_key = std::move(next_key);
+    source->failures = 0;
+  }
+  co_return absl::OkStatus();
 }
 
 }  // namespace quorate

@@ -5,7 +5,9 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <optional>
 #include <set>
+#include <string>
 #include <vector>
 
 #include "common/byte_rate.h"
@@ -30,6 +32,9 @@ class LogWriter;
 // max(N-W, N-R)+1 are fenced, which leaves the old placement no quorum. A quarantined owner counts
 // as fenced but cannot be read, and the same may hold for a damaged one. An owner that returns
 // because a move was cancelled was sent every write meanwhile, and copies nothing.
+//
+// It reads the nearest sources. Each page starts where the last ended, so only one can be in
+// flight. To fill a long link, pages grow, and the next is fetched while the last is stored.
 //
 // Progress is not stored: after a crash the copy restarts, and merges are idempotent. The node owns
 // it. All methods and calls to the listener run on the control loop.
@@ -57,6 +62,16 @@ class OwnerStream : public ViewListener {
   struct Source {
     NodeId node{};
     uint64_t owner = 0;
+    bool goes_first = false;  // however far it is
+    std::string next_key{};   // its records before this key are stored here
+    uint64_t failures = 0;    // since the last stored page
+    uint64_t last_attempt = 0;
+  };
+  // One attempt to read a source.
+  struct Reading {
+    size_t page_bytes = 0;    // what the link is expected to carry in time
+    MonotonicTime paid_at{};  // when the rate limit allows the next request
+    std::optional<internal::v1::ReadPageResponse> page{};  // fetched, and not yet being stored
   };
   // The copy of one partition.
   struct Transfer {
@@ -80,11 +95,17 @@ class OwnerStream : public ViewListener {
       const ClusterView& view, const kv::v1::Keyspace& keyspace,
       const kv::v1::PartitionPlacement& placement) const;
   [[nodiscard]] static bool IsComplete(const Transfer& transfer);
+  // Returns null if all sources are read or quarantined.
+  [[nodiscard]] Source* NextSource(Transfer& transfer) const;
   // Runs until a new view cancels it.
   Coroutine<> Run(Transfer* transfer);
-  Coroutine<> Fence(Transfer* transfer, Source source);
+  Coroutine<> Fence(Transfer* transfer, const Source* source);
   // Fences the source and copies all its records. Fails if the source does not answer properly.
-  Coroutine<> CopyFrom(Transfer* transfer, Source source);
+  Coroutine<> CopyFrom(Transfer* transfer, Source* source);
+  Coroutine<> Fetch(const Transfer* transfer, const Source* source, std::string begin,
+                    Reading* reading);
+  // Advances Source::next_key. Fails with kAborted if the new owner refuses a write.
+  Coroutine<> Store(const Transfer* transfer, Source* source, internal::v1::ReadPageResponse* page);
   [[nodiscard]] MonotonicTime After(Duration delay) const { return parts_.clock->Now() + delay; }
 
   const Parts parts_;

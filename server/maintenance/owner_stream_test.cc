@@ -17,6 +17,11 @@ namespace {
 using ::testing::ElementsAre;
 using ::testing::IsEmpty;
 
+struct MeasuredOwners : fakes::FakeOwnerClient {
+  [[nodiscard]] const RoundTrips& round_trips() const override { return measured; }
+  RoundTrips measured;
+};
+
 // A partition that node 4 takes over from node 3. Reads ask one owner and writes all three: each of
 // them must refuse the placement before, and any of them has all there is.
 class OwnerStreamTest : public ::testing::Test, public ReplicaListener {
@@ -84,7 +89,7 @@ class OwnerStreamTest : public ::testing::Test, public ReplicaListener {
   std::set<uint64_t> settled_;   // groups
   fakes::FakeLogWriter log_;
   absl::Status& synced_ = log_.status;  // how this node's log was synced
-  fakes::FakeOwnerClient owners_;
+  MeasuredOwners owners_;
   fakes::FakePageClient pages_;
   MetricsRegistry metrics_;
   OwnerStream stream_{{.clock = &clock_,
@@ -142,6 +147,109 @@ TEST_F(OwnerStreamTest, WaitsForSomebodyWhoHasWhatWasWritten) {
   unreadable_ = {NodeId(1), NodeId(2), NodeId(3)};
   Move();
   EXPECT_THAT(settled_, IsEmpty());
+}
+
+TEST_F(OwnerStreamTest, ReadsTheNearestOwnersEvenIfTheyRefuseAtFirst) {
+  read_quorum_ = write_quorum_ = kv::v1::QUORUM_SIZE_TWO;
+  owners_.measured.Record(NodeId(1), std::chrono::milliseconds(150));
+  owners_.seems_alive = [](NodeId) { return true; };
+  silent_ = {NodeId(3)};
+  loop_.PostAt(clock_.Now() + std::chrono::seconds(1), [this] { silent_.clear(); });
+  Move();
+  EXPECT_THAT(read_, ElementsAre(NodeId(2), NodeId(3)));
+}
+
+TEST_F(OwnerStreamTest, TurnsToADistantOwnerIfANearOneKeepsFailing) {
+  read_quorum_ = write_quorum_ = kv::v1::QUORUM_SIZE_TWO;
+  owners_.measured.Record(NodeId(1), std::chrono::milliseconds(150));
+  owners_.seems_alive = [](NodeId) { return true; };
+  unreadable_ = {NodeId(3)};
+  Move();
+  EXPECT_THAT(settled_, ElementsAre(5));
+}
+
+// Only node 1 can be read. It has a record of 64 KiB for each key of one byte; odd ones are
+// deleted.
+class OwnerPagesTest : public OwnerStreamTest {
+ protected:
+  OwnerPagesTest() {
+    host_.leaders[GroupOfOwner(ReplicaId(104))] = NodeId(4);
+    pages_.ask_page = [this](NodeId node, const auto& request, MonotonicTime, auto done) {
+      auto page = node == NodeId(1) ? PageFor(request) : internal::v1::ReadPageResponse();
+      const MonotonicTime at =
+          clock_.Now() + owners_.measured.To(node) + page.entries_size() * record_time_;
+      loop_.PostAt(at, [page = std::move(page), done = std::move(done)]() mutable {
+        done(std::move(page));
+      });
+    };
+  }
+  internal::v1::ReadPageResponse PageFor(const internal::v1::ReadPageRequest& request) {
+    page_bytes_max_ = std::max(page_bytes_max_, request.page_bytes());
+    internal::v1::ReadPageResponse page;
+    page.set_served(serves_(++requests_));
+    int key = request.begin().empty() ? 0 : request.begin()[0] + 1;
+    for (uint32_t i = 0; i < request.page_bytes() >> 16 && key < kRecords; ++i, ++key) {
+      kv::v1::ScanEntry& entry = *page.add_entries();
+      entry.set_key(std::string(1, static_cast<char>(key)));
+      entry.set_value(std::string((64 << 10) - 1, 'v'));
+      if (key % 2 == 1) {
+        page.add_deleted(i);
+      }
+    }
+    page.set_more(key < kRecords);
+    return page;
+  }
+  void ExpectEachRecordOnce() {
+    int key = 0;
+    for (const internal::v1::Command& command : host_.written) {
+      EXPECT_LE(command.merges().merges_size(), 4);
+      for (const auto& merge : command.merges().merges()) {
+        ASSERT_EQ(merge.key()[0], key);
+        EXPECT_EQ(merge.deleted(), key % 2 == 1);
+        ++key;
+      }
+    }
+    EXPECT_EQ(key, kRecords);
+    EXPECT_THAT(settled_, ElementsAre(5));
+  }
+
+  static constexpr int kRecords = 120;
+  std::function<bool(int request)> serves_ = [](int) { return true; };
+  Duration record_time_{};
+  int requests_ = 0;
+  uint32_t page_bytes_max_ = 0;
+};
+
+TEST_F(OwnerPagesTest, StaySmallOnALan) {
+  Move();
+  ExpectEachRecordOnce();
+  EXPECT_EQ(page_bytes_max_, 256u << 10);
+}
+
+TEST_F(OwnerPagesTest, GrowToTheLimitOnALongLink) {
+  owners_.measured.Record(NodeId(1), std::chrono::milliseconds(150));
+  Move();
+  ExpectEachRecordOnce();
+  EXPECT_EQ(page_bytes_max_, 4u << 20);
+}
+
+TEST_F(OwnerPagesTest, StaySmallOnANarrowLink) {
+  owners_.measured.Record(NodeId(1), std::chrono::milliseconds(150));
+  record_time_ = std::chrono::milliseconds(100);
+  Move();
+  EXPECT_EQ(page_bytes_max_, 256u << 10);
+}
+
+TEST_F(OwnerPagesTest, ARefusedWriteOrPageLeavesNoGap) {
+  owners_.measured.Record(NodeId(1), std::chrono::milliseconds(150));
+  serves_ = [this](int request) {
+    if (request == 3) {
+      host_.errors.push_back(absl::ResourceExhaustedError("the disk is full"));
+    }
+    return request != 6;
+  };
+  Move();
+  ExpectEachRecordOnce();
 }
 
 }  // namespace

@@ -41,7 +41,7 @@ void SnapshotExchange::Accept(NodeId from_node, internal::v1::SnapshotMessage of
 void SnapshotExchange::OnMessage(NodeId from_node, internal::v1::SnapshotMessage message) {
   Post([this, from_node, message = std::move(message)] {
     // An end concerns one of the two; the other does not know the stream.
-    if (!message.has_chunk()) {
+    if (message.has_request() || message.has_end()) {
       sender_.OnMessage(from_node, message);
     }
     if (!message.has_request()) {

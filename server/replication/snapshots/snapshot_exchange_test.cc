@@ -51,7 +51,8 @@ class End final : public ReplicaTransport {
                                                                .log = nullptr,
                                                                .writer = nullptr,
                                                                .transport = this,
-                                                               .cluster = nullptr});
+                                                               .cluster = nullptr,
+                                                               .round_trips = &round_trips});
     exchange = std::make_shared<SnapshotExchange>(
         context, SnapshotExchange::Sinks{
                      .ended =
@@ -77,9 +78,9 @@ class End final : public ReplicaTransport {
     network_->emplace_back(to, std::move(message));
   }
 
-  void Fill(ReplicaId replica, uint64_t applied) {
+  void Fill(ReplicaId replica, uint64_t applied, int mebibytes = 2) {
     ApplyBatch batch;
-    for (int i = 0; i < 1024; ++i) {
+    for (int i = 0; i < 512 * mebibytes; ++i) {
       batch.PutValue(replica, "key" + std::to_string(i),
                      {.version = Version::Make(1, applied), .value = std::string(2000, 'v')});
     }
@@ -100,6 +101,7 @@ class End final : public ReplicaTransport {
 
   const NodeId id;
   ManualLoop loop;
+  RoundTrips round_trips;
   std::shared_ptr<MetricsRegistry> metrics;
   std::vector<std::pair<SnapshotRoute, std::optional<raft::LogIndex>>> ended;
   std::vector<std::shared_ptr<void>> log_holds;  // of those that have ended
@@ -398,6 +400,146 @@ TEST_F(SnapshotExchangeTest, WhatCannotBeReadIsNotSent) {
   ASSERT_EQ(from.ended.size(), 1u);
   EXPECT_FALSE(from.ended[0].second.has_value());
   EXPECT_EQ(ends_[kReceiver]->Stages(), 0u);
+}
+
+// Node 1 sends to a receiver that is 150 ms away.
+class DistantSnapshotTest : public SnapshotExchangeTest {
+ protected:
+  using Message = internal::v1::SnapshotMessage;
+
+  void Begin(int mebibytes, uint64_t streams = 1, uint64_t rate = kNoRate) {
+    from_ = &Add(1, rate);
+    to_ = &Add(kReceiver);
+    for (size_t i = 0; i < RoundTrips::kSamples; ++i) {
+      from_->round_trips.Record(to_->id, 2 * kOneWay);
+      to_->round_trips.Record(from_->id, 2 * kOneWay);
+    }
+    from_->Fill(ReplicaId(1), 40, mebibytes);
+    for (uint64_t group = 1; group <= streams; ++group) {
+      from_->exchange->Offer(Route(1, kReceiver, 2, GroupId(group)), kReceiverNode);
+    }
+  }
+  void Pass(Duration duration) {
+    for (; duration > Duration::zero(); duration -= milliseconds(5)) {
+      scheduler_.RunFor(milliseconds(5));
+      const MonotonicTime now = scheduler_.Now();
+      for (auto& [to, message] : std::exchange(network_, {})) {
+        MonotonicTime left = now;
+        if (to == kReceiverNode) {
+          queued_max_ = std::max(queued_max_, busy_until_ - now);
+          left = busy_until_ =
+              std::max(busy_until_, now) + (message.has_chunk() ? chunk_time_ : Duration());
+        }
+        for (const int delay_ms : copies_(message)) {
+          under_way_.emplace(left + kOneWay + milliseconds(delay_ms), std::pair(to, message));
+        }
+      }
+      const auto is_chunk = [](const auto& each) { return each.second.second.has_chunk(); };
+      chunks_max_ =
+          std::max(chunks_max_, static_cast<size_t>(std::ranges::count_if(under_way_, is_chunk)));
+      while (!under_way_.empty() && under_way_.begin()->first <= now) {
+        const auto arrived = under_way_.extract(under_way_.begin());
+        Hand(arrived.mapped().first.value(), arrived.mapped().second);
+      }
+    }
+  }
+
+  static constexpr Duration kOneWay = milliseconds(75);
+  Duration chunk_time_ = milliseconds(25);  // 10 MiB a second
+  // May change a message. Returns the added milliseconds of each copy that arrives.
+  std::function<std::vector<int>(Message&)> copies_ = [](Message&) { return std::vector{0}; };
+  End* from_ = nullptr;
+  End* to_ = nullptr;
+  std::multimap<MonotonicTime, std::pair<NodeId, Message>> under_way_;
+  MonotonicTime busy_until_{};
+  Duration queued_max_{};
+  size_t chunks_max_ = 0;  // under way at once
+};
+
+TEST_F(DistantSnapshotTest, FillsTheLinkAndKeepsItsQueueShort) {
+  Begin(20);
+  Pass(seconds(3));
+  EXPECT_EQ(to_->arrived.size(), 1u);
+  EXPECT_LE(queued_max_, 2 * kOneWay);
+}
+
+TEST_F(DistantSnapshotTest, KeepsANarrowLinkBusy) {
+  chunk_time_ = milliseconds(200);
+  Begin(5);
+  Pass(seconds(5));
+  EXPECT_EQ(to_->arrived.size(), 1u);
+}
+
+TEST_F(DistantSnapshotTest, AllStreamsShareOneLimitWhateverReceiversAllow) {
+  chunk_time_ = {};
+  copies_ = [](Message& message) {
+    if (message.has_request()) {
+      message.mutable_request()->set_ahead(1000);
+    }
+    return std::vector{0};
+  };
+  Begin(24, kAtATime);
+  Pass(seconds(4));
+  EXPECT_EQ(to_->arrived.size(), kAtATime);
+  EXPECT_GT(chunks_max_, SnapshotSender::kAheadMax / 2);
+  EXPECT_LE(chunks_max_, SnapshotSender::kAheadMax + kAtATime);
+}
+
+TEST_F(DistantSnapshotTest, StreamsTakeTurnsWithinTheRate) {
+  Begin(2, kAtATime, 1 << 20);
+  Pass(seconds(5));
+  EXPECT_TRUE(to_->arrived.empty());
+  Pass(seconds(2));
+  EXPECT_EQ(to_->arrived.size(), kAtATime);
+}
+
+TEST_F(DistantSnapshotTest, ALinkThatTurnsSlowGetsNoChunkTwice) {
+  Begin(10);
+  Pass(seconds(1));
+  chunk_time_ = seconds(3);
+  Pass(seconds(100));
+  EXPECT_EQ(to_->arrived.size(), 1u);
+  EXPECT_EQ(to_->context->metrics.snapshot_chunks_stale.value(), 0u);
+}
+
+TEST_F(DistantSnapshotTest, ResumesAfterLosingAWholeWindow) {
+  Begin(10);
+  Pass(seconds(1));
+  under_way_.clear();
+  Pass(seconds(6));
+  EXPECT_EQ(to_->arrived.size(), 1u);
+}
+
+TEST_F(DistantSnapshotTest, SurvivesLossDuplicationAndReordering) {
+  int seen = 0;
+  copies_ = [&seen](Message&) {
+    ++seen;
+    return seen % 11 == 0  ? std::vector<int>()
+           : seen % 5 == 0 ? std::vector{0, 400}
+                           : std::vector{seen * 37 % 60};
+  };
+  Begin(10);
+  Pass(seconds(40));
+  ASSERT_EQ(to_->arrived.size(), 1u);
+  ASSERT_TRUE(to_->data->InstallSnapshot(*to_->arrived[0].staged).ok());
+  EXPECT_EQ(*to_->data->Checksum(to_->data->Snapshot(), ReplicaId(kReceiver)),
+            *from_->data->Checksum(from_->data->Snapshot(), ReplicaId(1)));
+}
+
+// An older receiver does not set `ahead`, and an older sender does not read it.
+TEST_F(DistantSnapshotTest, AnOlderPeerGetsOneChunkAtATimeAndNoProbe) {
+  int chunks = 0;
+  copies_ = [&chunks](Message& message) {
+    EXPECT_FALSE(message.has_probe());
+    if (message.has_request()) {
+      message.mutable_request()->clear_ahead();
+    }
+    return message.has_chunk() && ++chunks == 4 ? std::vector<int>() : std::vector{0};
+  };
+  Begin(2);
+  Pass(seconds(5));
+  EXPECT_EQ(to_->arrived.size(), 1u);
+  EXPECT_EQ(chunks_max_, 1u);
 }
 
 }  // namespace

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "server/runtime/log.h"
+#include "server/runtime/round_trips.h"
 #include "server/storage/data_store.h"
 #include "server/storage/replica_snapshot.h"
 
@@ -86,6 +87,11 @@ void SnapshotReceiver::OnMessage(NodeId from_node, const internal::v1::SnapshotM
   }
   if (message.has_chunk()) {
     OnChunk(found, message.chunk());
+  } else if (message.has_probe()) {
+    if (message.probe() > found->second.probe) {
+      found->second.probe = message.probe();
+      SendRequest(found->second);
+    }
   } else {
     LogInfo("snapshot/ended_by_sender",
             {{"group", message.group_id()}, {"why", message.end().reason()}});
@@ -96,7 +102,7 @@ void SnapshotReceiver::OnMessage(NodeId from_node, const internal::v1::SnapshotM
 void SnapshotReceiver::OnChunk(AllIncoming::iterator found,
                                const internal::v1::SnapshotChunk& chunk) {
   Incoming& incoming = found->second;
-  if (chunk.number() != incoming.next) {  // a duplicate caused by a retry
+  if (chunk.number() < incoming.next || incoming.early.contains(chunk.number())) {
     context_->metrics.snapshot_chunks_stale.Add();
     return;
   }
@@ -105,9 +111,37 @@ void SnapshotReceiver::OnChunk(AllIncoming::iterator found,
                {{"group", incoming.route.group.value()}, {"node", incoming.node.value()}});
     return;
   }
+  if (chunk.number() > incoming.next) {
+    KeepEarly(incoming, chunk);
+    return;
+  }
+  if (!Stage(found, chunk)) {
+    return;
+  }
+  while (const auto early = incoming.early.extract(incoming.next)) {
+    if (!Stage(found, early.mapped())) {
+      return;
+    }
+  }
+  RequestChunk(incoming);
+}
+
+void SnapshotReceiver::KeepEarly(Incoming& incoming, const internal::v1::SnapshotChunk& chunk) {
+  size_t kept = 0;
+  for (const auto& [group, each] : incoming_) {
+    kept += each.early.size();
+  }
+  if (kept < kAheadMax) {  // otherwise it is requested again
+    incoming.early.emplace(chunk.number(), chunk);
+  }
+}
+
+bool SnapshotReceiver::Stage(AllIncoming::iterator found,
+                             const internal::v1::SnapshotChunk& chunk) {
+  Incoming& incoming = found->second;
   if (const absl::Status added = incoming.staged->Add(chunk.content()); !added.ok()) {
     GiveUp(found, added);
-    return;
+    return false;
   }
   ++incoming.next;
   if (std::exchange(incoming.requests, 0) > 1) {
@@ -115,9 +149,8 @@ void SnapshotReceiver::OnChunk(AllIncoming::iterator found,
   }
   if (chunk.last()) {
     Complete(found, chunk.stream_checksum());
-  } else {
-    RequestChunk(incoming);
   }
+  return !chunk.last();
 }
 
 void SnapshotReceiver::Complete(AllIncoming::iterator found, uint64_t stream_checksum) {
@@ -137,8 +170,16 @@ void SnapshotReceiver::Complete(AllIncoming::iterator found, uint64_t stream_che
 void SnapshotReceiver::RequestChunk(Incoming& incoming) {
   incoming.asked = context_->Now();
   ++incoming.requests;
+  SendRequest(incoming);
+}
+
+void SnapshotReceiver::SendRequest(const Incoming& incoming) {
   internal::v1::SnapshotMessage message = SnapshotHead(incoming.route, incoming.stream);
   message.mutable_request()->set_number(incoming.next);
+  message.mutable_request()->set_probe(incoming.probe);
+  if (context_->round_trips->To(incoming.node) > Duration::zero()) {
+    message.mutable_request()->set_ahead(static_cast<uint32_t>(kAheadMax / incoming_.size()));
+  }
   context_->transport->SendSnapshot(incoming.node, std::move(message));
 }
 

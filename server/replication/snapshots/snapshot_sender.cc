@@ -7,6 +7,7 @@
 #include "common/status_macros.h"
 #include "fmt/format.h"
 #include "server/runtime/log.h"
+#include "server/runtime/round_trips.h"
 #include "server/storage/data_store.h"
 
 namespace quorate {
@@ -59,7 +60,7 @@ void SnapshotSender::OnTick() {
               {{"group", each.route.group.value()}, {"node", each.node.value()}});
       End(current, std::nullopt);
     } else if ((each.reader == nullptr ||
-                (!each.reading && each.silent_ticks >= kReofferAfterTicks)) &&
+                (!each.awaits_turn && each.silent_ticks >= kReofferAfterTicks)) &&
                now - each.offered_at >= kOfferInterval) {
       // A restarted receiver answers by requesting the first chunk. That ends this stream, and the
       // group starts another.
@@ -107,8 +108,8 @@ void SnapshotSender::OnMessage(NodeId from_node, const internal::v1::SnapshotMes
     return;
   }
   if (message.has_request()) {
-    OnChunkRequest(stream, message.request().number());
-  } else if (message.end().complete() && stream->second.chunk && stream->second.chunk->last()) {
+    OnChunkRequest(stream, message.request());
+  } else if (message.end().complete() && stream->second.has_sent_last) {
     context_->metrics.snapshots_sent.Add();
     End(stream, stream->second.reader->applied_index());
     OfferWaitingStreams(context_->Now());
@@ -127,42 +128,101 @@ void SnapshotSender::OnMessage(NodeId from_node, const internal::v1::SnapshotMes
   }
 }
 
-void SnapshotSender::OnChunkRequest(Streams::iterator found, uint64_t number) {
+void SnapshotSender::OnChunkRequest(Streams::iterator found,
+                                    const internal::v1::SnapshotRequest& request) {
   Stream& stream = found->second;
-  stream.silent_ticks = 0;
-  if (stream.chunk && number == stream.chunk->number()) {
-    Send(found->first, stream);
-    return;
+  const uint64_t number = request.number();
+  const uint64_t number_max =
+      stream.acknowledged + stream.in_flight.size() - (stream.has_sent_last ? 1 : 0);
+  if (number < stream.acknowledged && stream.silent_ticks < kReofferAfterTicks) {
+    return;  // it was overtaken; after a silence, the receiver has started over instead
   }
-  const uint64_t next = stream.chunk ? stream.chunk->number() + 1 : 0;
-  if (number != next || (stream.chunk && stream.chunk->last())) {
+  if (number < stream.acknowledged || number > number_max) {
     SendEnd(stream.node, SnapshotHead(stream.route, found->first), "a chunk out of order");
     End(found, std::nullopt);
     return;
   }
-  // Ignore a retry while the first request is waiting for the rate limit.
-  if (std::exchange(stream.reading, true)) {
-    return;
-  }
-  if (context_->Now() >= rate_.free_at()) {
-    SendNext(found->first);
-  } else {
-    later_(rate_.free_at(), [this, id = found->first] { SendNext(id); });
+  const bool is_retry = number == stream.acknowledged && request.probe() <= stream.probe;
+  stream.silent_ticks = 0;
+  stream.ahead = request.ahead();
+  stream.probe = std::max(stream.probe, request.probe());
+  Acknowledge(stream, number);
+  Recover(found->first, stream, is_retry);
+  AwaitTurn(found->first, stream);
+  if (!is_turn_scheduled_) {
+    ServeTurn();
   }
 }
 
-void SnapshotSender::SendNext(uint64_t id) {
-  const auto found = streams_.find(id);
-  if (found == streams_.end() || !found->second.reading) {
+void SnapshotSender::Acknowledge(Stream& stream, uint64_t number) {
+  const Duration round_trip = context_->round_trips->To(stream.node);
+  for (; stream.acknowledged < number; ++stream.acknowledged) {
+    const SentChunk& sent = stream.in_flight.front();
+    // The link has delivered that many chunks in this time. Allow what it delivers in one and a
+    // half round trips: the window then grows until chunks queue for half a round trip. With fewer
+    // than two the link would idle, and TCP would never raise a low estimate of its speed.
+    const Duration took = std::max({context_->Now() - sent.first_sent, round_trip, Duration(1)});
+    stream.window =
+        2 + static_cast<size_t>(round_trip * static_cast<int64_t>(sent.in_flight) * 3 / (2 * took));
+    stream.in_flight.pop_front();
+  }
+}
+
+void SnapshotSender::Recover(uint64_t id, Stream& stream, bool is_retry) {
+  if (stream.in_flight.empty()) {
     return;
   }
+  SentChunk& first = stream.in_flight.front();
+  if (first.serial <= stream.probe) {
+    rate_.Spend(first.chunk.content().size(), context_->Now());
+    Send(id, stream, first);
+  } else if (is_retry && stream.ahead == 0) {
+    Send(id, stream, first);  // the receiver may be too old for probes
+  } else if (is_retry) {
+    // On a link that has become slow, a copy for each retry would pile up behind the window.
+    internal::v1::SnapshotMessage message = SnapshotHead(stream.route, id);
+    message.set_probe(serial_);
+    context_->transport->SendSnapshot(stream.node, std::move(message));
+  }
+}
+
+bool SnapshotSender::MaySend(const Stream& stream) const {
+  if (stream.has_sent_last ||
+      stream.in_flight.size() >= std::min(stream.window, 1 + stream.ahead)) {
+    return false;
+  }
+  size_t ahead = 0;
+  for (const auto& [id, each] : streams_) {
+    ahead += each.in_flight.empty() ? 0 : each.in_flight.size() - 1;
+  }
+  return stream.in_flight.empty() || ahead < kAheadMax;
+}
+
+void SnapshotSender::AwaitTurn(uint64_t id, Stream& stream) {
+  if (MaySend(stream) && !std::exchange(stream.awaits_turn, true)) {
+    turns_.push_back(id);
+  }
+}
+
+void SnapshotSender::ServeTurn() {
+  if (!turns_.empty() && context_->Now() >= rate_.free_at()) {
+    const auto found = streams_.find(turns_.front());
+    turns_.pop_front();
+    if (found != streams_.end() && std::exchange(found->second.awaits_turn, false) &&
+        MaySend(found->second)) {
+      SendNext(found);
+    }
+  }
+  is_turn_scheduled_ = !turns_.empty();
+  if (is_turn_scheduled_) {
+    later_(std::max(context_->Now(), rate_.free_at()), [this] { ServeTurn(); });
+  }
+}
+
+void SnapshotSender::SendNext(Streams::iterator found) {
+  const uint64_t id = found->first;
   Stream& stream = found->second;
   const MonotonicTime now = context_->Now();
-  if (now < rate_.free_at()) {  // another stream was first
-    later_(rate_.free_at(), [this, id] { SendNext(id); });
-    return;
-  }
-  stream.reading = false;
   auto read = ReadNext(stream);
   if (!read.ok()) {
     LogError("snapshot/not_read", {{"group", stream.route.group.value()},
@@ -175,13 +235,17 @@ void SnapshotSender::SendNext(uint64_t id) {
   }
   rate_.Spend(read->content.size(), now);
   internal::v1::SnapshotChunk chunk;
-  chunk.set_number(stream.chunk ? stream.chunk->number() + 1 : 0);
+  chunk.set_number(stream.acknowledged + stream.in_flight.size());
   chunk.set_checksum(ChunkChecksum(read->content));
   chunk.set_content(std::move(read->content));
   chunk.set_last(read->last);
   chunk.set_stream_checksum(read->stream_checksum);
-  stream.chunk = std::move(chunk);
-  Send(id, stream);
+  stream.has_sent_last = read->last;
+  stream.in_flight.push_back({.chunk = std::move(chunk),
+                              .first_sent = context_->Now(),
+                              .in_flight = stream.in_flight.size() + 1});
+  Send(id, stream, stream.in_flight.back());
+  AwaitTurn(id, stream);
 }
 
 std::shared_ptr<void> SnapshotSender::HoldLog(GroupId group) const {
@@ -200,10 +264,11 @@ absl::StatusOr<SnapshotReader::Chunk> SnapshotSender::ReadNext(Stream& stream) {
   return stream.reader->Next();
 }
 
-void SnapshotSender::Send(uint64_t id, const Stream& stream) {
+void SnapshotSender::Send(uint64_t id, const Stream& stream, SentChunk& sent) {
+  sent.serial = ++serial_;
   internal::v1::SnapshotMessage message = SnapshotHead(stream.route, id);
-  *message.mutable_chunk() = *stream.chunk;
-  context_->metrics.snapshot_bytes_sent.Add(stream.chunk->content().size());
+  *message.mutable_chunk() = sent.chunk;
+  context_->metrics.snapshot_bytes_sent.Add(sent.chunk.content().size());
   context_->transport->SendSnapshot(stream.node, std::move(message));
 }
 

@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <deque>
 #include <functional>
 #include <map>
 #include <memory>
@@ -19,10 +20,13 @@
 
 namespace quorate {
 
-// Sends the node's snapshots. It offers a stream, then reads and sends one chunk per request from
-// the receiver. It does not read ahead, and keeps only the last chunk. A dead receiver pins a
-// snapshot of the store for 30 s. At most `snapshots_max` streams are open while the rest wait, and
-// they share one rate limit.
+// Sends the node's snapshots. It offers a stream, then sends the chunks that the receiver requests,
+// and keeps each until it is acknowledged. A dead receiver pins a snapshot of the store for 30 s.
+// At most `snapshots_max` streams are open while the rest wait, and they take turns at one rate
+// limit.
+//
+// On a LAN a stream has one chunk in flight. On a long link it has a window that follows the delay
+// of the acknowledgements, because clients' requests wait behind chunks on the same connection.
 //
 // SnapshotExchange owns it and calls it on the background loop, inside its gate, until Close.
 class SnapshotSender {
@@ -34,6 +38,9 @@ class SnapshotSender {
   // An offer is repeated at this interval until the first request. It is also repeated if the
   // receiver falls silent, since that may have restarted and forgotten the stream.
   static constexpr Duration kOfferInterval = std::chrono::seconds(1);
+  // Limits the chunks in flight beyond each stream's first, in all streams. More could fill a
+  // relay's queue when the link slows down, and the relay would then drop Raft's messages too.
+  static constexpr size_t kAheadMax = 24;
 
   // Reports the end of a stream. `index` is the snapshot's applied index, or unset if it was
   // abandoned. Keep `log_hold`, which pins the leader's log, until the group has been notified.
@@ -58,6 +65,12 @@ class SnapshotSender {
   [[nodiscard]] size_t streams() const { return streams_.size(); }
 
  private:
+  struct SentChunk {
+    internal::v1::SnapshotChunk chunk{};
+    MonotonicTime first_sent{};
+    size_t in_flight = 0;  // in its stream at that time, including itself
+    uint64_t serial = 0;   // `serial_` when it was last sent
+  };
   struct Stream {
     SnapshotRoute route;
     NodeId node{};
@@ -67,22 +80,34 @@ class SnapshotSender {
     MonotonicTime not_before{};        // set when the receiver was busy
     std::shared_ptr<void> log_hold{};  // taken before the reader is opened
     std::unique_ptr<SnapshotReader> reader{};
-    // The last chunk read, in case it is requested again.
-    std::optional<internal::v1::SnapshotChunk> chunk{};
-    bool reading = false;  // a request is waiting for the rate limit
+    uint64_t acknowledged = 0;  // the number of the first chunk in flight
+    std::deque<SentChunk> in_flight{};
+    size_t window = 1;   // how many chunks the link holds
+    size_t ahead = 0;    // the last SnapshotRequest.ahead
+    uint64_t probe = 0;  // the highest echoed
+    bool has_sent_last = false;
+    bool awaits_turn = false;
   };
   using Streams = std::map<uint64_t, Stream>;
 
   void OnTick();
   void OfferWaitingStreams(MonotonicTime now);
   void SendOffer(uint64_t id, Stream& stream, MonotonicTime now);
-  void OnChunkRequest(Streams::iterator stream, uint64_t number);
-  void SendNext(uint64_t id);
+  void OnChunkRequest(Streams::iterator found, const internal::v1::SnapshotRequest& request);
+  // Drops the chunks before `number`, and adapts the window.
+  void Acknowledge(Stream& stream, uint64_t number);
+  // Sends the first chunk in flight again if it is lost, or a probe to find that out.
+  void Recover(uint64_t id, Stream& stream, bool is_retry);
+  [[nodiscard]] bool MaySend(const Stream& stream) const;
+  void AwaitTurn(uint64_t id, Stream& stream);
+  // Sends at most one chunk, so that the loop's other work runs in between.
+  void ServeTurn();
+  void SendNext(Streams::iterator found);
   // Returns a handle that counts in GroupSlot::snapshots_open while it lives.
   [[nodiscard]] std::shared_ptr<void> HoldLog(GroupId group) const;
   // Opens the reader for the first chunk.
   absl::StatusOr<SnapshotReader::Chunk> ReadNext(Stream& stream);
-  void Send(uint64_t id, const Stream& stream);
+  void Send(uint64_t id, const Stream& stream, SentChunk& sent);
   void SendEnd(NodeId node, const internal::v1::SnapshotMessage& about, std::string reason);
   void End(Streams::iterator stream, std::optional<raft::LogIndex> index);
 
@@ -91,6 +116,9 @@ class SnapshotSender {
   const Ended ended_;
   Streams streams_;
   uint64_t last_id_ = 0;
+  uint64_t serial_ = 0;         // counts the chunks sent
+  std::deque<uint64_t> turns_;  // streams that wait for the rate limit; some may have ended
+  bool is_turn_scheduled_ = false;
   bool ticking_ = false;
   ByteRate rate_;  // shared by all streams
 };
