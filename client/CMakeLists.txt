@@ -11,7 +11,7 @@ quorate_library(quorate_client_core
           src/calls/stale_read_detector.cc src/calls/wait_list.cc src/calls/write_validation.cc
           src/lock/lock_call.cc src/lock/lock_key.cc src/lock/lock_loop.cc
           src/routing/cluster_id_check.cc src/routing/known_keyspaces.cc src/routing/refresher.cc
-          src/routing/router.cc
+          src/routing/distances.cc src/routing/router.cc
           src/transport/node_error.cc
           src/watch/watch_call.cc
   DEPENDS quorate_proto_kv_service quorate_errors quorate_tls
@@ -37,6 +37,7 @@ quorate_test(client_test
           src/calls/operation_test.cc src/calls/replica_read_test.cc src/calls/retry_policy_test.cc
           src/calls/retry_budget_test.cc
           src/calls/stale_read_detector_test.cc
+          src/routing/distances_test.cc
           src/routing/known_keyspaces_test.cc src/routing/refresher_test.cc src/routing/router_test.cc
           src/transport/grpc_pipeline_test.cc src/transport/grpc_transport_test.cc
           src/transport/node_error_test.cc

@@ -142,6 +142,7 @@ absl::StatusOr<std::unique_ptr<Client>> Client::Connect(const ClientOptions& opt
   core.inflight_bytes_max = options.inflight_bytes_max;
   core.on_breach = options.on_breach;
   core.on_retry = options.on_retry;
+  core.region = options.region;
   core.short_lived = options.short_lived;
   core.default_timeout = options.default_timeout;
   parts->core = std::make_unique<ClientCore>(core);

@@ -58,6 +58,7 @@ struct ClientCoreOptions {
   // The executor that runs the transport's responses, if not `executor`. It must outlive the core.
   const Executor* transport_loop = nullptr;
   std::function<void(const Retry& retry)> on_retry{};
+  std::string region{};
 };
 
 // All calls return at once; handlers run exactly once, on the caller's thread, the transport's or

@@ -65,6 +65,10 @@ struct ClientOptions {
   // Called before each backoff, for logs and progress output. It may run on several threads at
   // once, and must not block, or use or destroy the Client.
   std::function<void(const Retry& retry)> on_retry{};
+  // The region that this program runs in: the first level of its nodes' --zone, such as "eu" for
+  // "eu/a". Requests that need no leader try nodes there first. Otherwise, and if this is empty or
+  // no node has it, they prefer the nodes that answer fastest. A region turns short_lived off.
+  std::string region{};
 };
 
 // Which replicas may serve a read, and how stale it may be.

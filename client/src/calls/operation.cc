@@ -78,8 +78,17 @@ Router::Lookup Operation::FindRoute() {
       }
       return found;
     }
-    case Scope::kKeyspace:
-      return parts_->router->FindKeyspace(spec_.keyspace, turn_, &route_);
+    case Scope::kKeyspace: {
+      const auto found = parts_->router->FindKeyspace(spec_.keyspace, turn_, &route_);
+      if (spec_.read) {
+        parts_->router->SortByDistance(&route_);
+        // The nearest region may be cut off from the leaders, and must not use up the timeout.
+        if (attempts_ % 3 == 2) {
+          std::ranges::reverse(route_.nodes);
+        }
+      }
+      return found;
+    }
     case Scope::kMeta:
       return parts_->router->FindMeta(&route_);
     case Scope::kAnyNode:
@@ -138,6 +147,9 @@ void Operation::Step() {
   if (!target) {
     NextRound();
     return;
+  }
+  if (route_.nearest) {
+    parts_->refresher->Probe(route_, target->node_id, now);
   }
   SendTo(*target, now);
 }
@@ -248,9 +260,11 @@ void Operation::OnAttemptEnd(const Target& target, const absl::Status& status) {
 }
 
 void Operation::NoteRoundTrip(const Target& target) {
-  // Writes wait for disks, and batches take longer the more they carry.
-  if (route_.nearest && spec_.read) {
-    parts_->router->NoteRoundTrip(target.node_id, parts_->clock->Now() - open_.sent);
+  if (route_.nearest) {
+    // Writes, batches and scans of a whole keyspace vary too much to show which node is busy.
+    const bool explored = spec_.read && spec_.scope == Scope::kPartition;
+    const MonotonicTime now = parts_->clock->Now();
+    parts_->router->NoteRoundTrip(target.node_id, now - open_.sent, now, explored);
   }
 }
 

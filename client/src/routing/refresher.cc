@@ -37,11 +37,7 @@ struct Refresher::Progress {
 
 void Refresher::Refresh(const std::string& keyspace, MonotonicTime deadline, Waiter waiter) {
   auto progress = std::make_shared<Progress>();
-  const auto is_closed = [this] {
-    MutexLock lock(&mutex_);
-    return closed_;
-  };
-  if (is_closed()) {
+  if (IsClosed()) {
     waiter(absl::CancelledError("the client was closed"));
     return;
   }
@@ -87,6 +83,30 @@ void Refresher::Hedge(uint64_t turn) {
     progress->asked = asked_;
   }
   AskNext(std::move(progress));
+}
+
+void Refresher::Probe(const Route& route, uint64_t chosen, MonotonicTime now) {
+  for (const Target& target : router_->TakeProbes(route, chosen, now)) {
+    // Any user may send this, it uses the connection of requests, and its answer is empty.
+    kv::v1::GetClusterStateRequest request;
+    request.set_known_epoch(UINT64_MAX);
+    request.set_named_only(true);
+    const MonotonicTime asked = clock_->Now();
+    transport_->Call(target.address, request, asked + kDistanceProbeTimeout,
+                     [self = shared_from_this(), target,
+                      asked](const absl::StatusOr<kv::v1::GetClusterStateResponse>& answer) {
+                       const bool answered =
+                           answer.ok() && answer->cluster_id() == self->router_->cluster_id();
+                       if (!self->IsClosed()) {
+                         self->router_->NoteProbe(target, answered, asked, self->clock_->Now());
+                       }
+                     });
+  }
+}
+
+bool Refresher::IsClosed() {
+  MutexLock lock(&mutex_);
+  return closed_;
 }
 
 void Refresher::Close() {

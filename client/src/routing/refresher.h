@@ -1,4 +1,4 @@
-// Keeps the router's cluster state fresh.
+// Keeps the router's cluster state and distances fresh.
 #ifndef CLIENT_SRC_ROUTING_REFRESHER_H_
 #define CLIENT_SRC_ROUTING_REFRESHER_H_
 
@@ -58,6 +58,8 @@ class Refresher : public std::enable_shared_from_this<Refresher> {
   };
   // Installs a response in the router. It can fail with WRONG_CLUSTER.
   void Take(kv::v1::GetClusterStateResponse answer, Query query, Waiter done);
+  // Sends the probes that are due when a request on `route` goes to `chosen`; see Distances.
+  void Probe(const Route& route, uint64_t chosen, MonotonicTime now);
   // Refuses later refreshes, and ends waiting for the one under way (kCancelled).
   void Close();
 
@@ -69,6 +71,7 @@ class Refresher : public std::enable_shared_from_this<Refresher> {
     Waiter waiter;
   };
 
+  [[nodiscard]] bool IsClosed() ABSL_LOCKS_EXCLUDED(mutex_);
   void AskNext(std::shared_ptr<Progress> progress);
   // If `deadline` is near, plans a hedge: a request beside those under way.
   void PlanHedge(MonotonicTime deadline) ABSL_LOCKS_EXCLUDED(mutex_);

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <charconv>
 #include <chrono>
+#include <span>
 #include <tuple>
 #include <utility>
 
@@ -19,7 +20,7 @@ constexpr Duration kSuspicionOfTheCareful = std::chrono::seconds(30);
 constexpr int kSuspicionFactorMax = 2;
 // In a sloppy keyspace, a round tries this many nodes beyond the number of owners.
 constexpr size_t kOthersMax = 3;
-// One in this many replica reads goes to the second nearest node.
+// One in this many replica reads goes to another node of the nearest tier.
 constexpr uint64_t kReadsPerExploration = 32;
 // What a new round trip weighs against the earlier ones.
 constexpr int kRoundTripsSmoothed = 8;
@@ -188,16 +189,19 @@ std::optional<Target> Router::Pick(const Route& route, const Tried& tried, Monot
 
 std::optional<Target> Router::PickOther(const Route& route, const Tried& tried, MonotonicTime now,
                                         bool once) const {
+  std::optional<Target> other;
   for (size_t i = 0; i < undrained_.size() && tried.size() < route.nodes.size() + kOthersMax; ++i) {
     // Each partition starts at a different node, to spread the load of lost owners.
     const uint64_t node_id = undrained_[(i + route.group) % undrained_.size()];
     const std::string& address = addresses_.at(node_id);
     if (std::find(route.nodes.begin(), route.nodes.end(), node_id) == route.nodes.end() &&
         !Contains(tried, address) && !Suspect(address, now, once) && !Doubtful(address, now)) {
-      return Target{.node_id = node_id, .address = address};
+      if (!other || (distances_.IsInRegion(node_id) && !distances_.IsInRegion(other->node_id))) {
+        other = Target{.node_id = node_id, .address = address};
+      }
     }
   }
-  return std::nullopt;
+  return other;
 }
 
 std::optional<Target> Router::PickAny(const Tried& tried, MonotonicTime now, uint64_t turn) const {
@@ -260,6 +264,7 @@ absl::Status Router::Install(const kv::v1::GetClusterStateResponse& state,
     cluster_ = ClusterNumber(cluster_id_);
     epoch_ = state.epoch();
     nodes_forward_ = AnyNodeServes(state);
+    distances_.SetNodes(state);
     addresses_.clear();
     undrained_.clear();
     for (const auto& node : state.nodes()) {
@@ -337,6 +342,12 @@ void Router::NotePlacement(const std::string& keyspace,
   keyspaces_.NotePlacement(keyspace, placement);
 }
 
+void Router::SortByDistance(Route* route) const {
+  route->nearest = true;
+  MutexLock lock(&mutex_);
+  distances_.Sort(route->nodes);
+}
+
 void Router::PreferNearest(Route* route, bool explores) {
   route->leader_only = false;
   route->nearest = true;
@@ -358,20 +369,46 @@ void Router::PreferNearest(Route* route, bool explores) {
   for (size_t i = 0; i < order.size(); ++i) {
     route->nodes[i] = std::get<3>(order[i]);
   }
-  if (explores && ++near_reads_ % kReadsPerExploration == 0 && route->nodes.size() > 1) {
-    std::rotate(
-        route->nodes.begin(),
-        route->nodes.begin() + static_cast<ptrdiff_t>(1 + near_reads_ / kReadsPerExploration %
-                                                              (route->nodes.size() - 1)),
-        route->nodes.end());
+  const std::span<uint64_t> near(route->nodes.data(), distances_.Sort(route->nodes));
+  if (explores && ++near_reads_ % kReadsPerExploration == 0 && near.size() > 1) {
+    const size_t first = 1 + near_reads_ / kReadsPerExploration % (near.size() - 1);
+    std::ranges::rotate(near, near.begin() + static_cast<ptrdiff_t>(first));
   }
 }
 
-void Router::NoteRoundTrip(uint64_t node_id, Duration took) {
+void Router::NoteRoundTrip(uint64_t node_id, Duration took, MonotonicTime now, bool explored) {
   MutexLock lock(&mutex_);
+  distances_.NoteAnswer(node_id, took, now);
+  if (!explored) {
+    return;
+  }
   const auto [known, is_new] = round_trips_.try_emplace(node_id, took);
   if (!is_new) {
     known->second += (took - known->second) / kRoundTripsSmoothed;
+  }
+}
+
+std::vector<Target> Router::TakeProbes(const Route& route, uint64_t chosen, MonotonicTime now) {
+  MutexLock lock(&mutex_);
+  const auto is_silent = [suspicions = &suspicions_](const std::string& address) {
+    return suspicions->contains(address);
+  };
+  std::vector<Target> targets;
+  for (const uint64_t node_id : distances_.TakeProbes(route.nodes, chosen, now, is_silent)) {
+    targets.push_back({.node_id = node_id, .address = addresses_.at(node_id)});
+  }
+  return targets;
+}
+
+void Router::NoteProbe(const Target& target, bool answered, MonotonicTime asked,
+                       MonotonicTime now) {
+  MutexLock lock(&mutex_);
+  distances_.NoteProbe(target.node_id, answered ? std::optional(now - asked) : std::nullopt, now);
+  if (answered) {
+    suspicions_.erase(target.address);
+  } else if (const auto found = suspicions_.find(target.address); found != suspicions_.end()) {
+    // It stays doubtful, so that no request has to find out that it is still silent.
+    found->second.until = std::max(found->second.until, now);
   }
 }
 

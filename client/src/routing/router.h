@@ -11,6 +11,7 @@
 
 #include "absl/container/inlined_vector.h"
 #include "absl/status/status.h"
+#include "client/src/routing/distances.h"
 #include "client/src/routing/known_keyspaces.h"
 #include "common/executor.h"
 #include "common/mutex.h"
@@ -50,7 +51,7 @@ struct Route {
   uint32_t partition = 0;
   // The number of partitions, in a route to a whole keyspace.
   size_t partitions = 0;
-  // `nodes` is sorted by round-trip time.
+  // `nodes` is sorted by distance.
   bool nearest = false;
   // The cached keyspace is usable, but older than the cluster state. See TakeRenewal.
   bool outdated = false;
@@ -68,7 +69,8 @@ using Tried = absl::InlinedVector<std::string, 4>;
 // Each client has one. Thread-safe.
 class Router {
  public:
-  explicit Router(std::vector<std::string> endpoints) : endpoints_(std::move(endpoints)) {}
+  explicit Router(std::vector<std::string> endpoints, std::string region = "")
+      : endpoints_(std::move(endpoints)), distances_(std::move(region)) {}
 
   enum class Lookup : uint8_t { kFound, kNoState, kNoKeyspace };
 
@@ -115,11 +117,18 @@ class Router {
   // Records a partition's newer owners, as reported in a refusal.
   void NotePlacement(const std::string& keyspace, const kv::v1::PartitionPlacement& placement);
 
-  // Orders the replicas by recent round-trip time. Set `explores` if this request will be timed:
-  // unmeasured nodes then come first, and occasionally the second nearest, since distances change.
-  // Other requests go to the nearest known node.
+  // Orders the nodes by their tiers (see Distances), and keeps the order within each.
+  void SortByDistance(Route* route) const;
+  // Like SortByDistance, but orders each tier by the time of recent reads. Set `explores` for a
+  // read: nodes that have served none then come first in their tier, and occasionally another node
+  // of the nearest tier does, since loads change.
   void PreferNearest(Route* route, bool explores);
-  void NoteRoundTrip(uint64_t node_id, Duration took);
+  // `explored` is as in PreferNearest.
+  void NoteRoundTrip(uint64_t node_id, Duration took, MonotonicTime now, bool explored);
+  // See Distances. A node that answers a probe is no longer suspect.
+  [[nodiscard]] std::vector<Target> TakeProbes(const Route& route, uint64_t chosen,
+                                               MonotonicTime now);
+  void NoteProbe(const Target& target, bool answered, MonotonicTime asked, MonotonicTime now);
 
   // Records a leader hint from the node at `by`. If that node had reported no leader since the
   // leader last timed out, it has heard from it more recently, so the leader is no longer suspect.
@@ -173,6 +182,7 @@ class Router {
   std::map<uint64_t, std::map<std::string, MonotonicTime>> leaderless_ ABSL_GUARDED_BY(mutex_);
   // Each node's smoothed round-trip time, from reads that any replica can serve.
   std::map<uint64_t, Duration> round_trips_ ABSL_GUARDED_BY(mutex_);
+  Distances distances_ ABSL_GUARDED_BY(mutex_);
   uint64_t near_reads_ ABSL_GUARDED_BY(mutex_) = 0;
 };
 

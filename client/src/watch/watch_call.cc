@@ -230,11 +230,14 @@ void WatchCall::Continue() {
 Router::Lookup WatchCall::FindRoute(Route* route) const {
   const std::string& keyspace = request_.header().keyspace();
   const Router::Lookup found = parts_->router->FindKeyspace(keyspace, turn_, route);
+  parts_->router->SortByDistance(route);
   const std::string_view key = RoutedAs(request_);
   Route partition;
   if (found == Router::Lookup::kFound && (!key.empty() || route->partitions == 1) &&
       parts_->router->FindKey(keyspace, key, &partition) == Router::Lookup::kFound) {
-    // Its replicas first, in the same order for all: the one that is asked remembers the changes.
+    // Its replicas first, in the same order for all clients in one place: the one that is asked
+    // remembers the changes.
+    parts_->router->SortByDistance(&partition);
     route->nodes.insert(route->nodes.begin(), partition.nodes.begin(), partition.nodes.end());
     route->group = partition.group;
     route->leader_only = prefers_leader_;
@@ -264,6 +267,7 @@ void WatchCall::Connect() {
   ++attempts_;
   request_.mutable_header()->set_cluster(route.cluster);
   current_ = {.stream = parts_->transport->Watch(target->address, request_),
+              .node_id = target->node_id,
               .address = target->address,
               .opened = now};
   Read();
@@ -349,6 +353,11 @@ void WatchCall::OnAnswer(absl::StatusOr<kv::v1::WatchResponse> answer) {
   current_.proven = current_.proven || !update.events.empty() || (current_.answered && !stalled);
   if (!std::exchange(current_.answered, true)) {
     parts_->router->NoteAnswer(current_.address);
+    parts_->router->NoteRoundTrip(current_.node_id, now - current_.opened, now, /*explored=*/false);
+    // This serves later streams. One that works stays, since another node may have a gap.
+    if (Route route; FindRoute(&route) == Router::Lookup::kFound) {
+      parts_->refresher->Probe(route, current_.node_id, now);
+    }
     was_served_ = true;
   }
   if (!stalled) {

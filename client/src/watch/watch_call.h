@@ -46,6 +46,7 @@ class WatchCall final : public std::enable_shared_from_this<WatchCall> {
   // The stream to the current node.
   struct NodeStream {
     std::unique_ptr<WatchChannel> stream{};  // null if there is no current node
+    uint64_t node_id = 0;
     std::string address{};
     MonotonicTime opened{};
     bool answered = false;

@@ -42,7 +42,7 @@ quorate_test(sim_pressure_test
 
 quorate_test(sim_regions_test
   LABELS sim-fast
-  SOURCES distant_copy_test.cc regions_test.cc ${QUORATE_SIM_MAIN}
+  SOURCES distant_copy_test.cc regions_test.cc sim_client_regions_test.cc ${QUORATE_SIM_MAIN}
   DEPENDS quorate_sim_run)
 
 quorate_test(sim_redis_test

@@ -11,27 +11,30 @@ using std::chrono::seconds;
 
 client::ClientCoreOptions CoreOptions(std::vector<std::string> endpoints,
                                       client::Transport* transport, const Clock* clock,
-                                      Executor* executor, uint64_t seed) {
+                                      Executor* executor, uint64_t seed,
+                                      const std::string& region) {
   client::ClientCoreOptions options;
   options.endpoints = std::move(endpoints);
   options.transport = transport;
   options.clock = clock;
   options.executor = executor;
   options.seed = seed;
+  options.region = region;
   return options;
 }
 
 }  // namespace
 
 SimClient::SimClient(SimScheduler* scheduler, SimNetwork* network, SimCluster* cluster,
-                     const std::string& name, std::vector<std::string> endpoints, uint64_t seed)
+                     const std::string& name, std::vector<std::string> endpoints, uint64_t seed,
+                     const std::string& region)
     : clock_(scheduler, Duration(0)),
       executor_(scheduler, &clock_, {.node = kNoNode, .label = "client", .name = name}),
       transport_(
           scheduler, network, &clock_, name,
           [cluster](const std::string& address) { return cluster->Resolve(address); },
           [cluster](const std::string& address) { return cluster->Detour(address); }),
-      core_(CoreOptions(std::move(endpoints), &transport_, &clock_, &executor_, seed)) {}
+      core_(CoreOptions(std::move(endpoints), &transport_, &clock_, &executor_, seed, region)) {}
 
 SimClient::~SimClient() {
   core_.Close();

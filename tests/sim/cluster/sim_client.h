@@ -19,7 +19,8 @@ namespace quorate::sim {
 class SimClient {
  public:
   SimClient(SimScheduler* scheduler, SimNetwork* network, SimCluster* cluster,
-            const std::string& name, std::vector<std::string> endpoints, uint64_t seed);
+            const std::string& name, std::vector<std::string> endpoints, uint64_t seed,
+            const std::string& region = "");
   ~SimClient();
   SimClient(const SimClient&) = delete;
   SimClient& operator=(const SimClient&) = delete;

@@ -117,7 +117,8 @@ absl::StatusOr<client::Client*> Context::Connect(Use use) {
          .on_breach = [json = json()](const client::Breach& found) { PrintBreach(json, found); },
          .short_lived = use == Use::kOneRead,
          .default_timeout = options_.timeout,
-         .on_retry = json() || use == Use::kOwnWaits ? nullptr : RetryNotice(say)},
+         .on_retry = json() || use == Use::kOwnWaits ? nullptr : RetryNotice(say),
+         .region = options_.region},
         options_.credentials);
     ASSIGN_OR_RETURN(client_, AsUsage(std::move(client)));
   }

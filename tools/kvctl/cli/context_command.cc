@@ -54,12 +54,13 @@ Json ContextJson(const Config& config, const std::string& name, const Settings& 
   return json;
 }
 
-// The settings that a table shows: files only where a context names them.
+// The settings that a table shows: files and the region only where a context names them.
 std::vector<std::string> ShownSettings(const Config& config) {
   std::vector<std::string> names;
   for (const SettingInfo& setting : SettingTable()) {
     const auto has_it = [&](const auto& context) { return context.second.contains(setting.name); };
-    if (!setting.is_file() || std::any_of(config.contexts.begin(), config.contexts.end(), has_it)) {
+    const bool is_rare = setting.is_file() || setting.name == "region";
+    if (!is_rare || std::any_of(config.contexts.begin(), config.contexts.end(), has_it)) {
       names.push_back(setting.name);
     }
   }
@@ -211,8 +212,8 @@ void AddContextCommand(Command& root) {
   set.Argument("NAME", &flags.name, "1 to 64 of a-z A-Z 0-9 - _ .").CompleteAs("CONTEXT");
   // CLI11 2.4 allows no = in a name.
   set.Argument("SETTING", &flags.settings,
-               "SETTING=VALUE for endpoints, timeout, output, keyspace, cacert, cert, key or "
-               "token-file; an empty value removes the setting")
+               "SETTING=VALUE for endpoints, timeout, output, keyspace, region, cacert, cert, "
+               "key or token-file; an empty value removes the setting")
       .Values(1, 16);
   set.examples = {{"kvctl context set prod endpoints=10.0.0.1:7400,10.0.0.2:7400 timeout=10s",
                    "create or change the context prod"},

@@ -132,6 +132,13 @@ TEST_F(ResolveTest, ContextByFlagBeforeEnvironmentBeforeCurrent) {
   EXPECT_EQ(Resolve({{"--context", "prod"}})->context, "prod");
 }
 
+TEST_F(ResolveTest, ARegionIsOneLevelOfAZone) {
+  variables_["KVCTL_REGION"] = "eu-west";
+  EXPECT_EQ(Resolve()->region, "eu-west");
+  EXPECT_EQ(Resolve({{"--region", ""}})->region, "");
+  EXPECT_THAT(ErrorOf({{"--region", "eu/a"}}), HasSubstr("--region: 'eu/a' is not a region"));
+}
+
 TEST_F(ResolveTest, TellsWhatIsWrong) {
   EXPECT_THAT(
       ErrorOf({{"--context", "nope"}}),

@@ -58,11 +58,23 @@ absl::Status SetOutput(const std::string& value, GlobalOptions* options) {
   return absl::OkStatus();
 }
 
-absl::Status SetKeyspace(const std::string& value, GlobalOptions* options) {
-  const bool clean = std::all_of(value.begin(), value.end(), [](unsigned char c) {
+bool IsPlainName(const std::string& value) {
+  return std::all_of(value.begin(), value.end(), [](unsigned char c) {
     return std::isalnum(c) != 0 || c == '-' || c == '_' || c == '.';
   });
-  if (value.empty() || value.size() > 64 || !clean) {
+}
+
+absl::Status SetRegion(const std::string& value, GlobalOptions* options) {
+  if (!IsPlainName(value)) {
+    return absl::InvalidArgumentError(
+        fmt::format("'{}' is not a region: the first level of a zone, such as eu for eu/a", value));
+  }
+  options->region = value;
+  return absl::OkStatus();
+}
+
+absl::Status SetKeyspace(const std::string& value, GlobalOptions* options) {
+  if (value.empty() || value.size() > 64 || !IsPlainName(value)) {
     return absl::InvalidArgumentError(
         fmt::format("'{}' is not the name of a keyspace: 1 to 64 of a-z A-Z 0-9 - _ .", value));
   }
@@ -115,7 +127,8 @@ const std::vector<SettingInfo>& SettingTable() {
       {"cert", "", "with --cacert: this user's certificate", "FILE"},
       {"key", "", "the key of that certificate", "FILE"},
       {"token-file", "", "with --cacert: the file with this user's token; none: send no token",
-       "FILE"}};
+       "FILE"},
+      {"region", "", "where kvctl runs: ask this region's nodes first", "REGION"}};
   return *kTable;
 }
 
@@ -128,6 +141,9 @@ absl::Status ApplySetting(std::string_view name, const std::string& value, Globa
   }
   if (name == "output") {
     return SetOutput(value, options);
+  }
+  if (name == "region") {
+    return SetRegion(value, options);
   }
   if (name == "keyspace") {
     return SetKeyspace(value, options);

@@ -39,6 +39,7 @@ struct GlobalOptions {
   Format format = Format::kAuto;
   std::chrono::nanoseconds timeout = std::chrono::seconds(5);
   std::string keyspace;  // the default keyspace; empty: none
+  std::string region;    // as client::ClientOptions::region
   client::Credentials credentials;
   Encoding encoding = Encoding::kText;
   std::string command;      // such as "keyspace create"
