@@ -87,6 +87,7 @@ export class Call {
   #silenceTimer: NodeJS.Timeout | undefined;
   /** It answered while `node` was silent. */
   #replacement: Node | undefined;
+  #tried: Set<Node> | undefined;
   #failures = 0;
   #misses = 0;
   #timeouts = 0;
@@ -130,6 +131,7 @@ export class Call {
           const result = await attempt(header);
           if (this.#failures > 0 && this.keyspace && !this.isCancelled)
             this.cluster.moveTo(this.node, "a retry succeeded there");
+          if (this.cluster.left.size > 0) this.cluster.left.clear();
           this.cluster.retryBudget.noteSuccess(this.keyspace, this.spec.size ?? 0);
           return result;
         } catch (failure) {
@@ -159,12 +161,16 @@ export class Call {
     this.spec.size = size;
     if (this.spec.requestId == null) [this.requestId, this.mayBeApplied] = [undefined, false];
     [this.#failures, this.#misses, this.#renewals, this.failure] = [0, 0, 0, undefined];
+    this.#tried = undefined;
   }
 
   /** The node has served a part of the call, so the next failure gets the shortest pause. */
   noteProgress(): void {
     this.#ignoreSilence();
     [this.#failures, this.#misses, this.failure] = [this.cluster.size, 0, undefined];
+    // Those that were down may be back by then.
+    this.#tried &&= new Set([...this.#tried].filter((each) => each.isVerified));
+    this.cluster.left.clear();
   }
 
   errorFor(failure: Failure, mayBeApplied: boolean, requestId: RequestId | undefined, repeat?: Repeat): QuorateError {
@@ -293,10 +299,16 @@ export class Call {
   #leaveNode(failure: Failure, staysUnknown: boolean): void {
     const failed = this.node;
     const isDown = failure.isFromNetwork || failure.is("SHUTTING_DOWN", "WRONG_CLUSTER", "NOT_INITIALISED");
-    this.node =
-      this.#replacement ?? this.cluster.after(failed, failure.is("NOT_LEADER") ? failure.detail?.leader?.address : "");
+    this.#tried = (this.#tried ?? new Set<Node>()).add(failed);
+    // A region that is cut off must not use up the whole timeout.
+    const goesFar = this.#tried.size > 1 && this.deadline - now() < (this.timeoutMs * 2) / 3;
+    const hint = failure.is("NOT_LEADER") ? failure.detail?.leader?.address : "";
+    this.node = this.#replacement ?? this.cluster.after(failed, hint, this.#tried, goesFar);
     this.#replacement = undefined;
     if (isDown) failed.isVerified = false;
-    if ((isDown || staysUnknown) && this.cluster.current === failed) this.cluster.moveTo(this.node, failure.reason);
+    if ((isDown || staysUnknown) && this.cluster.current === failed) {
+      this.cluster.left.add(failed);
+      this.cluster.moveTo(this.node, failure.reason);
+    }
   }
 }

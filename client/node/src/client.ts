@@ -18,6 +18,7 @@ const ENDPOINT_DEFAULT = `127.0.0.1:${PORT_DEFAULT}`;
 export const CONNECT_OPTIONS = [
   "timeoutMs",
   "discover",
+  "region",
   "logger",
   "caFile",
   "certFile",
@@ -31,6 +32,8 @@ export interface ConnectOptions extends CredentialOptions {
   timeoutMs?: number;
   /** Unless it is false, the client also fails over to the other nodes, at their advertised addresses. */
   discover?: boolean;
+  /** The client prefers the nodes whose zone has this first level, or else those that answer fastest. */
+  region?: string;
   /** With or without it, NODE_DEBUG=quorate prints the same messages. */
   logger?: Logger;
 }
@@ -98,7 +101,11 @@ export class Client {
     const wrong = addresses.find((each) => Number(each.split(":").at(-1)) > 65535);
     if (wrong) throw new RangeError(`a port is at most 65535: ${wrong}`);
     this.#timeoutMs = checkTimeout(options.timeoutMs ?? 10_000);
-    this.#cluster = new Cluster(addresses, new Credentials(options), options.discover ?? true, logTo(options.logger));
+    const [region, discover] = [options.region ?? "", options.discover ?? true];
+    if (typeof region !== "string") throw new TypeError(`region must be a string, not ${inspect(region)}`);
+    if (region.includes("/"))
+      throw new RangeError(`region must be the first level of a zone, without "/", not '${region}'`);
+    this.#cluster = new Cluster(addresses, new Credentials(options), discover, region, logTo(options.logger));
   }
 
   /** Returns the calls on a keyspace, without checking that it exists. */

@@ -4,7 +4,9 @@ import type { Credentials } from "./credentials";
 import { Code, Failure, type Interruptible } from "./failure";
 import type { Log } from "./log";
 import { type ClusterState, type KeyspaceState, type Long, METHODS, toLong, toNumber, words } from "./messages";
+import { Nearest, shuffled } from "./nearest";
 import { IDLE_MS, Pipeline } from "./pipeline";
+import { probe } from "./probe";
 import { RetryBudget } from "./retry_budget";
 import { now, Signal } from "./waiting";
 
@@ -57,12 +59,7 @@ function ownersIn(quorum: number, replicas: number): number {
   return word === "all" ? replicas : word === "quorum" ? Math.floor(replicas / 2) + 1 : quorum;
 }
 
-function shuffled(addresses: string[]): string[] {
-  const drawn = addresses.map((address) => ({ address, place: Math.random() }));
-  return drawn.sort((a, b) => a.place - b.place).map((each) => each.address);
-}
-
-/** What a client knows of its cluster. All calls go to `current`, which forwards them, until it fails. */
+/** What a client knows of its cluster. All calls go to `current`, until it fails or a nearer node answers. */
 export class Cluster {
   current: Node;
   id: Long | undefined;
@@ -72,6 +69,9 @@ export class Cluster {
   /** Those that it writes. */
   readonly keyspaces = new Map<string, KeyspaceInfo>();
   readonly onClose = new Set<() => void>();
+  /** Those that failed as `current` since a call last succeeded. */
+  readonly left = new Set<Node>();
+  readonly #nearest: Nearest;
   readonly #nodes = new Map<string, Node>();
   readonly #clientId = randomBytes(16);
   #name: string | undefined;
@@ -85,8 +85,13 @@ export class Cluster {
     private readonly endpoints: string[],
     private readonly credentials: Credentials,
     private readonly discover: boolean,
+    private readonly region: string,
     readonly log: Log,
   ) {
+    this.#nearest = new Nearest(region, {
+      probe: (address) => probe(address, credentials, this),
+      move: (from, to) => this.#moveNearer(from, to),
+    });
     this.#add(endpoints);
     this.current = this.after();
   }
@@ -97,15 +102,29 @@ export class Cluster {
 
   /** Every call begins with this. */
   enter(): void {
+    void this.#nearest.searchIfDue(this.current.address);
     if (now() < this.#refreshAt) return;
     this.#refreshAt = now() + REFRESH_MS;
     this.#startLookup(this.current, "", REFRESH_TIMEOUT_MS);
   }
 
-  /** Returns the node to try next: the one at `hint` if it is known. */
-  after(node?: Node, hint = ""): Node {
+  /**
+   * Returns the node to try next: the one at `hint` if it is known, or else the nearest that has not failed. It empties
+   * `tried` once that has all nodes.
+   */
+  after(node?: Node, hint = "", tried = new Set<Node>(), goesFar = false): Node {
     const [hinted, order] = [this.#nodes.get(hint), [...this.#nodes.values()]];
-    return hinted && hinted !== node ? hinted : (order[(order.indexOf(node as Node) + 1) % order.length] as Node);
+    if (hinted && hinted !== node) return hinted;
+    for (const failed of [tried, this.left]) if (order.every((each) => failed.has(each))) failed.clear();
+    const start = order.indexOf(node as Node) + 1;
+    const wishes: ((each: Node) => boolean)[] = [
+      (each) => each !== node,
+      (each) => !tried.has(each),
+      (each) => !this.left.has(each),
+      ...this.#nearest.preferred().map((near) => (each: Node) => near.has(each.address) !== goesFar),
+    ];
+    const ring = [...order.slice(start), ...order.slice(0, start)];
+    return wishes.reduce((nodes, wish) => (nodes.some(wish) ? nodes.filter(wish) : nodes), ring)[0] as Node;
   }
 
   /** Later calls begin at this node. */
@@ -117,7 +136,7 @@ export class Cluster {
   }
 
   /**
-   * Tells a silent node from a slow cluster or link. It asks `node` for its state, and after `graceMs` the next two.
+   * Tells a silent node from a slow cluster or link. It asks `node` for its state, and after `graceMs` two others.
    * If one of those answers, and `node` does not soon after, it returns that one. Later calls begin there.
    */
   async replaceIfSilent(node: Node, graceMs: number): Promise<Node | undefined> {
@@ -127,7 +146,8 @@ export class Cluster {
     const answersIn = async (ms: number): Promise<boolean> => (await own.done.waitFor(ms)) && !own.failure;
     if (await answersIn(graceMs)) return undefined;
     const [began, next] = [now(), this.after(node)];
-    const asked = [next, this.after(next)].map((each) =>
+    // The second is a far one, since the whole region may be silent.
+    const asked = [next, this.after(next, "", new Set([node]), true)].map((each) =>
       this.lookUp(each, "", REFRESH_TIMEOUT_MS, { deadline: Infinity }).then(() => each),
     );
     const first = await Promise.any(asked).catch(() => node);
@@ -171,6 +191,19 @@ export class Cluster {
     }
   }
 
+  async #moveNearer(from: string, to: string): Promise<boolean> {
+    const node = this.#nodes.get(to);
+    if (!node) return false;
+    const lookup = this.#startLookup(node, "", REFRESH_TIMEOUT_MS); // so no call waits for the connection
+    await lookup.done.waitFor(Infinity);
+    if (lookup.failure) return false;
+    // A node that is cut off from its cluster still answers a lookup.
+    const health = await node.call(METHODS.checkHealth, {}, REFRESH_TIMEOUT_MS).catch(() => undefined);
+    if (!health?.isServing || this.current.address !== from) return false;
+    this.moveTo(node, "it is nearer");
+    return true;
+  }
+
   #add(addresses: string[]): void {
     for (const address of shuffled(addresses)) {
       if (!this.#nodes.has(address)) this.#nodes.set(address, new Node(address, this.credentials));
@@ -205,9 +238,13 @@ export class Cluster {
     this.id ??= toLong(BigInt(`0x${state.cluster_id.slice(0, 16)}`));
     this.#timeAheadUs = Math.max(this.#timeAheadUs, toNumber(state.cluster_time_us) - now() * 1000);
     for (const keyspace of state.keyspaces) this.remember(keyspace);
-    if (this.discover && toNumber(state.epoch) > this.#epoch && !this.isClosed) {
+    if (toNumber(state.epoch) > this.#epoch && !this.isClosed) {
+      const present = state.nodes.filter((each) => !each.removed);
+      const regions = new Map(present.map((each) => [each.address, each.zone.split("/")[0]]));
+      if (this.#epoch === 0 && this.region && ![...regions.values()].includes(this.region))
+        this.log("warn", `no node is in region '${this.region}', so the client prefers the fastest`);
       this.#epoch = toNumber(state.epoch);
-      const members = state.nodes.filter((each) => !each.removed).map((each) => each.address);
+      const members = this.discover ? [...regions.keys()] : [];
       for (const [address, known] of this.#nodes) {
         if (this.endpoints.includes(address) || members.includes(address)) continue;
         known.disconnect();
@@ -215,6 +252,8 @@ export class Cluster {
         this.#nodes.delete(address);
       }
       this.#add(members);
+      this.#nearest.learn(new Map([...this.#nodes.keys()].map((address) => [address, regions.get(address) ?? ""])));
+      void this.#nearest.searchIfDue(this.current.address);
     }
     node.isVerified = true;
   }

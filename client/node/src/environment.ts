@@ -44,7 +44,7 @@ function credentialsIn(env: Variables, given: CredentialOptions): CredentialOpti
 
 /**
  * Connects with kvctl's variables: KVCTL_ENDPOINTS, which is required, KVCTL_TIMEOUT, KVCTL_CACERT, KVCTL_CERT,
- * KVCTL_KEY and KVCTL_TOKEN_FILE. Options win over them.
+ * KVCTL_KEY, KVCTL_TOKEN_FILE and KVCTL_REGION. Options win over them.
  */
 export function connectFromEnv(options: EnvOptions = {}): Client {
   checkOptions(options, [...CONNECT_OPTIONS, "endpoints", "env"]);
@@ -52,6 +52,7 @@ export function connectFromEnv(options: EnvOptions = {}): Client {
   if (!endpoints) throw new TypeError("KVCTL_ENDPOINTS is not set; it takes HOST:PORT of one or more nodes");
   return new Client(endpoints, {
     ...credentialsIn(env, given),
+    region: env.KVCTL_REGION,
     ...given,
     timeoutMs: given.timeoutMs ?? timeoutIn(env),
   });

@@ -4,7 +4,7 @@ const LEVELS = ["debug", "info", "warn"] as const;
 const debug = debuglog("quorate");
 
 type Level = (typeof LEVELS)[number];
-/** Such as `console` or pino's. It hears of retries (debug), of leaving a node (info) and of lost locks (warn). */
+/** Such as `console` or pino's. It hears of retries (debug), moves (info), lost locks and unknown regions (warn). */
 export type Logger = Record<Level, (message: string) => unknown>;
 /** A message must hold no value and no token. */
 export type Log = (level: Level, message: string) => void;

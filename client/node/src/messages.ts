@@ -90,7 +90,7 @@ export interface ClusterState {
   cluster_id: string;
   epoch: Long;
   cluster_time_us: Long;
-  nodes: { address: string; removed: boolean }[];
+  nodes: { address: string; zone: string; removed: boolean }[];
   keyspaces: KeyspaceState[];
 }
 
@@ -135,6 +135,11 @@ export const METHODS = {
   getClusterState: method<ClusterState>("Admin", "GetClusterState"),
   createKeyspace: method<{ keyspace: KeyspaceState; created: boolean }>("Admin", "CreateKeyspace"),
   dropKeyspace: method<unknown>("Admin", "DropKeyspace"),
+  checkHealth: {
+    path: "/grpc.health.v1.Health/Check",
+    encode: () => Buffer.alloc(0),
+    decode: (bytes: Buffer) => ({ isServing: bytes[0] === 8 && bytes[1] === 1 }), // field 1 is SERVING
+  },
 };
 
 const wordsOfEnums = new Map<string, Map<number, string>>();

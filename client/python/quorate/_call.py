@@ -1,6 +1,5 @@
 """One call of the program: attempts at one node after another, until it ends as done, not done or unknown."""
 
-import logging
 import math
 import os
 import re
@@ -8,16 +7,14 @@ from collections.abc import Awaitable, Callable, Coroutine
 from typing import Any, TypeVar
 
 from ._channel import outwait_forks, unrepeatable_writes
-from ._cluster import Cluster, KeyspaceInfo, Node, jitter
+from ._cluster import Cluster, KeyspaceInfo, Node, log
 from ._errors import QuorateError, UnknownOutcomeError
 from ._failure import CANCELLED, DEADLINE_EXCEEDED, INVALID_ARGUMENT, NOT_FOUND, Failure
+from ._nearest import jitter
 from ._runtime import now
 
 T = TypeVar("T")
 Repeat = Callable[[str], Coroutine[Any, Any, Any]]
-
-log = logging.getLogger("quorate")
-log.addHandler(logging.NullHandler())
 
 # A node has this long for an attempt. Each timeout doubles it, since the node may only be slow.
 _ATTEMPT_SECONDS, _ATTEMPT_SECONDS_MIN = 2, 0.5
@@ -83,6 +80,7 @@ class Call:
         self._ids, self._size, self._feature_level = ids, size, feature_level
         self._failures = self._timeouts = self._renewals = self._misses = 0
         self._is_cancelled = False
+        self._tried: set[Node] = set()
         self._timeout, self._process = timeout, cluster.process
 
     async def run(self, attempt: Callable[[dict[str, Any]], Awaitable[T]], repeat: Repeat | None = None) -> T:
@@ -100,6 +98,7 @@ class Call:
                     self.node.answered_at = now()
                 if self._failures and self.keyspace and not self._is_cancelled:
                     self.cluster.current = self.node
+                self.cluster.left.clear()
                 self.cluster.retry_budget.note_success(self.keyspace, self._size)
                 return result
             except Failure as failure:
@@ -117,6 +116,8 @@ class Call:
     def note_progress(self) -> None:
         """The node has served a part of the call, so the next failure gets the shortest pause."""
         self._failures, self._misses, self.failure = self.cluster.size, 0, None
+        self._tried = {each for each in self._tried if each.is_verified}  # those that were down may be back by then
+        self.cluster.left.clear()
 
     def cancel(self) -> None:
         self._is_cancelled = True
@@ -225,10 +226,15 @@ class Call:
         """A call that stays unknown ends here, so it will not find a better node for the next."""
         failed = self.node
         is_down = failure.is_from_network or failure.reason in ("SHUTTING_DOWN", "WRONG_CLUSTER", "NOT_INITIALISED")
-        self.node = self.cluster.after(failed, failure.detail.leader.address if failure.reason == "NOT_LEADER" else "")
+        self._tried.add(failed)
+        # A region that is cut off must not use up the whole timeout.
+        goes_far = len(self._tried) > 1 and self.deadline - now() < self._timeout * 2 / 3
+        hint = failure.detail.leader.address if failure.reason == "NOT_LEADER" else ""
+        self.node = self.cluster.after(failed, hint, self._tried, goes_far)
         if is_down:
             failed.is_verified = False
         if (is_down or stays_unknown) and self.cluster.current is failed and self.node is not failed:
+            self.cluster.left.add(failed)
             log.info("leaving node %s for %s: %s", failed.address, self.node.address, failure.reason)
             self.cluster.current = self.node
 

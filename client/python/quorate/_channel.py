@@ -132,7 +132,8 @@ def prepare_process(runtime: Runtime) -> None:
     patcher, advice = sys.modules.get("eventlet.patcher"), ""
     if _runs_in not in (0, os.getpid()) and os.environ.get("GRPC_ENABLE_FORK_SUPPORT") not in ("1", "true"):
         advice = ("gRPC was running when this process was forked, and does not survive that: close the program's other "
-                  "gRPC channels before the fork, or make the first call after it (in uWSGI, use --lazy-apps)")
+                  "gRPC channels before the fork, or make the first call after it (in uWSGI, use --lazy-apps); "
+                  "a connection to a silent node also keeps gRPC running for up to 20 s")
     elif patcher is not None and patcher.is_monkey_patched("thread"):
         advice = "gRPC does not work under eventlet: use gevent or threads"
     elif has_greenlets() and type(runtime) is not Runtime:

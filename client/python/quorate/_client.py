@@ -157,17 +157,23 @@ class Connector(Generic[T]):
 
     def connect(self, endpoints: str | Iterable[str] = "127.0.0.1:7400", *, timeout: Seconds = 10,
                 discover: bool = True, ca_file: Path | None = None, cert_file: Path | None = None,
-                key_file: Path | None = None, token: str | None = None, token_file: Path | None = None) -> T:
+                key_file: Path | None = None, token: str | None = None, token_file: Path | None = None,
+                region: str | None = None) -> T:
         """Returns a client of the cluster with these nodes: "HOST:PORT", several with commas between, or a list.
 
         `timeout` bounds each call with all its retries. With `discover`, the client also fails over to the other
         nodes, at their advertised addresses. `ca_file` turns on TLS. A certificate or a token authenticates the client.
+        It prefers the nodes of `region`, which is the first level of their zone, or else those that answer fastest.
         """
+        if not isinstance(region, str | None):
+            raise op.wrong_type("region", "str", region)
+        if region and "/" in region:
+            raise ValueError(f'region must be the first level of a zone, without "/", not {region!r}')
         credentials = Credentials(ca_file, cert_file, key_file, token, token_file)
-        return self._wrap(Client(Cluster(self._runtime, _addresses(endpoints), credentials, discover),
+        return self._wrap(Client(Cluster(self._runtime, _addresses(endpoints), credentials, discover, region or ""),
                                  to_timeout(timeout)))
 
     def connect_from_env(self, **options: Any) -> T:
         """Like `connect`, whose options it takes. For the others it reads KVCTL_ENDPOINTS, which must be set,
-        KVCTL_TIMEOUT, KVCTL_CACERT, KVCTL_CERT, KVCTL_KEY and KVCTL_TOKEN_FILE."""
+        KVCTL_TIMEOUT, KVCTL_REGION, KVCTL_CACERT, KVCTL_CERT, KVCTL_KEY and KVCTL_TOKEN_FILE."""
         return self.connect(**with_environment(options))

@@ -1,9 +1,10 @@
 """What a client knows of its cluster: the nodes, the time for request ids, and the keyspaces that it writes."""
 
 import dataclasses
+import functools
+import logging
 import math
 import os
-import random
 import re
 import sys
 import threading
@@ -11,11 +12,12 @@ from collections.abc import Callable
 from typing import Any
 
 from ._channel import prepare_process
-from ._connection import Connection
+from ._connection import Connection, ProbeConnection
 from ._credentials import Credentials
 from ._failure import DEADLINE_EXCEEDED, FAILED_PRECONDITION, Failure
 from ._gevent import has_greenlets, note_main_hub
 from ._messages import number_of, words
+from ._nearest import LAN_SECONDS, Nearest, jitter
 from ._pipeline import Pipeline
 from ._retry_budget import RetryBudget
 from ._runtime import Runtime, Signal, now
@@ -23,13 +25,15 @@ from ._runtime import Runtime, Signal, now
 _REFRESH_SECONDS = 60
 _REFRESH_TIMEOUT_SECONDS = 2
 _LOOKUP_SECONDS_MIN = 0.5
+_PROBE_REQUESTS_MAX, _PROBE_TIMEOUT_SECONDS = 4, 3
+_PROBE = {"named_only": True, "known_epoch": 1 << 62}  # with this epoch the answer leaves out the nodes
 # A node puts several writes into one log entry only if the times of their ids are equal.
 _ID_TIME_STEP_US = 4000
-_REPLICATION_QUORUM, _ROUTING_WHOLE = 2, 2
+_REPLICATION_QUORUM, _ROUTING_WHOLE, _SERVING = 2, 2, 1
 _BROKEN_OFF = re.compile("reset by peer|socket closed|handshake", re.IGNORECASE)
 
-# The program may seed the module's generator alike in all its processes.
-jitter = random.SystemRandom()
+log = logging.getLogger("quorate")
+log.addHandler(logging.NullHandler())
 
 
 @dataclasses.dataclass(frozen=True)
@@ -78,13 +82,15 @@ class _Lookup:
 
 
 class Cluster:
-    """All calls go to `current`, which forwards them, until it fails. It is thread-safe."""
+    """All calls go to `current`, which forwards them, until it fails or a nearer node answers. It is thread-safe."""
 
-    def __init__(self, runtime: Runtime, endpoints: list[str], credentials: Credentials, discover: bool) -> None:
+    def __init__(self, runtime: Runtime, endpoints: list[str], credentials: Credentials, discover: bool,
+                 region: str = "") -> None:
         self.runtime = runtime
         self.is_closed = False
         self.id = 0
         self._endpoints, self._credentials, self._discover = endpoints, credentials, discover
+        self._region = region
         self._owner = (0, False)  # locks are useless after a fork, and after gevent has replaced the threads
         self._nodes: dict[str, Node] = {}
         self._inherited: list[Node] = []
@@ -111,6 +117,7 @@ class Cluster:
         if now() > self._refresh_at:
             self._refresh_at = now() + _REFRESH_SECONDS
             self._start_lookup(self.current, "", _REFRESH_TIMEOUT_SECONDS)
+        self._search_if_due()
 
     def _start_over(self) -> None:
         """A forked process must not use its parent's request ids, nor use or close its connections."""
@@ -119,6 +126,8 @@ class Cluster:
         self._nodes = {address: Node(self.runtime, address, self._credentials)
                        for address in jitter.sample(self._endpoints, len(self._endpoints))}
         self.current = next(iter(self._nodes.values()))
+        self.left: set[Node] = set()  # those that failed as `current` since a call last succeeded
+        self._nearest = Nearest(self._region)
         self.attempt_seconds = 0.0  # the longest of the recent attempts with a short timeout
         self.retry_budget = RetryBudget()
         self.keyspaces: dict[str, KeyspaceInfo] = {}
@@ -140,13 +149,23 @@ class Cluster:
     def size(self) -> int:
         return len(self._nodes)
 
-    def after(self, node: Node, hint: str = "") -> Node:
-        """Returns the node to try next: the one at `hint` if it is known."""
+    def after(self, node: Node, hint: str = "", tried: set[Node] | None = None, goes_far: bool = False) -> Node:
+        """Returns the node to try next: the one at `hint` if it is known, or else the nearest that has not failed.
+
+        It empties `tried` once that has all nodes.
+        """
         nodes = self._nodes
         if hint in nodes and hint != node.address:
             return nodes[hint]
         order = list(nodes.values())
-        return order[(order.index(node) + 1) % len(order) if node in order else 0]
+        for failed in (skipped := tried or set(), self.left):
+            if failed.issuperset(order):
+                failed.clear()
+        start = order.index(node) + 1 if node in order else 0
+        local, fast = self._nearest.preferred()
+        return min(order[start:] + order[:start], key=lambda each: (
+            each is node, each in skipped, each in self.left, (each.address in local) == goes_far,
+            (each.address in fast) == goes_far))
 
     def new_request_id(self, count: int = 1) -> dict[str, Any]:
         """Reserves `count` sequence numbers, and returns the first."""
@@ -180,6 +199,52 @@ class Cluster:
             for node in self._nodes.values():
                 node.close()
 
+    def _search_if_due(self) -> None:
+        if self._nearest.is_due(self.current.address):
+            with self._mutex:
+                begins = self._nearest.begin_search(self.current.address)
+            if begins:
+                self.runtime.spawn(self._nearest.search(functools.partial(self._probe, self._owner),
+                                                        functools.partial(self._move, self._owner)))
+
+    def _serves(self, owner: object) -> bool:
+        """A greenlet goes on in a forked child, and a thread after gevent's patch."""
+        return not self.is_closed and owner == (os.getpid(), has_greenlets())
+
+    async def _probe(self, owner: object, address: str) -> float:
+        """Its own connection waits behind no large value, and does not stay open."""
+        connection, least = ProbeConnection(self.runtime, address, self._credentials), math.inf
+        self.on_close.add(connection.close)
+        try:
+            for _ in range(_PROBE_REQUESTS_MAX):
+                if least < LAN_SECONDS or not self._serves(owner):
+                    break
+                began = now()
+                await connection.call("Admin.GetClusterState", _PROBE, _PROBE_TIMEOUT_SECONDS)
+                least = min(least, now() - began)
+            return least
+        except Failure:
+            return math.inf
+        finally:
+            self.on_close.discard(connection.close)
+            connection.close()
+
+    async def _move(self, owner: object, origin: str, address: str) -> bool:
+        if not self._serves(owner) or (node := self._nodes.get(address)) is None:
+            return False
+        try:
+            await self.look_up(node, "", _PROBE_TIMEOUT_SECONDS, math.inf)  # so no call waits for the connection
+            # A node that is cut off from its cluster still answers a lookup.
+            if not self._serves(owner) or (
+                    await node.call("Health.Check", {}, _PROBE_TIMEOUT_SECONDS)).value != _SERVING:
+                return False
+        except Failure:
+            return False
+        if moves := self._serves(owner) and self.current.address == origin:
+            self.current = node
+            log.info("leaving node %s for %s: it is nearer", origin, address)
+        return moves
+
     def _start_lookup(self, node: Node, keyspace: str, seconds: float) -> _Lookup:
         new = _Lookup(self.runtime.signal())
         lookup = self._lookups.setdefault((node, keyspace), new)
@@ -205,8 +270,10 @@ class Cluster:
         finally:
             self._lookups.pop((node, keyspace), None)
             lookup.done.set()
+        self._search_if_due()
 
     def _learn(self, node: Node, state: Any) -> None:
+        regions = {each.address: each.zone.partition("/")[0] for each in state.nodes if not each.removed}
         with self._mutex:
             self.id = self.id or int(state.cluster_id[:16], 16)
             if self.id != int(state.cluster_id[:16], 16):
@@ -214,10 +281,14 @@ class Cluster:
                               f"and this client to {self.id:016x}…", reason="WRONG_CLUSTER")
             ahead_us = state.cluster_time_us - now() * 1e6
             self._time_ahead_us = ahead_us if self._time_ahead_us is None else max(self._time_ahead_us, ahead_us)
-            if self._discover and state.epoch > self._epoch and not self.is_closed:
+            is_first = self._epoch == 0
+            if state.epoch > self._epoch and not self.is_closed:
                 self._epoch = state.epoch
-                members = [each.address for each in state.nodes if not each.removed]
+                members = list(regions) if self._discover else []
                 kept = [address for address in self._nodes if address in self._endpoints or address in members]
                 self._nodes = {address: self._nodes.get(address) or Node(self.runtime, address, self._credentials)
                                for address in kept + jitter.sample(members, len(members))}
+                self._nearest.learn({address: regions.get(address, "") for address in self._nodes})
             node.is_verified, node.answered_at = True, now()
+        if is_first and self._region and self._region not in regions.values():
+            log.warning("no node is in region %r, so the client prefers the fastest", self._region)

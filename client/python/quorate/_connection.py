@@ -31,6 +31,8 @@ _OPTIONS = {
 class Connection:
     """It connects at its first call, and again after a failure. It is thread-safe."""
 
+    _options = _OPTIONS
+
     def __init__(self, runtime: Runtime, address: str, credentials: Credentials) -> None:
         self.runtime, self.address, self.credentials = runtime, address, credentials
         self.is_closed = False
@@ -103,13 +105,19 @@ class Connection:
             return self._channel
 
     def _open(self) -> Any:
-        options = [*_OPTIONS.items(), ("grpc.enable_http_proxy", int(not _LOOPBACK.match(self.address)))]
+        options = [*self._options.items(), ("grpc.enable_http_proxy", int(not _LOOPBACK.match(self.address)))]
         self._pems = self.credentials.pems()
         if self._pems[0] is None:
             return grpc.insecure_channel(self.address, options)
         # Every node's certificate has this name, whatever its address.
         return grpc.secure_channel(self.address, grpc.ssl_channel_credentials(*self._pems),
                                    [*options, ("grpc.ssl_target_name_override", "node")])
+
+
+class ProbeConnection(Connection):
+    # This limits the handshake. gRPC does not shut down during one, even of a closed channel, and a fork waits only
+    # 2 s for that.
+    _options = {**_OPTIONS, "grpc.min_reconnect_backoff_ms": 1500}
 
 
 class Stream:

@@ -30,6 +30,8 @@ def with_environment(options: dict[str, Any]) -> dict[str, Any]:
                  if os.environ.get(variable, "") not in ("", "none") and (name == "ca_file" or not has_identity)}
     if "timeout" not in options and (timeout := os.environ.get("KVCTL_TIMEOUT")):
         found["timeout"] = _timeout_of(timeout)
+    if region := os.environ.get("KVCTL_REGION"):
+        found["region"] = region
     found["endpoints"] = os.environ.get("KVCTL_ENDPOINTS")
     if not found["endpoints"] and "endpoints" not in options:
         raise ValueError("KVCTL_ENDPOINTS is not set; it names the nodes, as HOST:PORT with commas between")

@@ -9,7 +9,8 @@ from collections.abc import Callable
 from typing import TYPE_CHECKING
 
 from . import op
-from ._call import backoff, log
+from ._call import backoff
+from ._cluster import log
 from ._errors import ConditionFalseError, NotDoneError, QuorateError, UnknownOutcomeError
 from ._runtime import now
 

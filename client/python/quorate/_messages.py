@@ -8,7 +8,7 @@ import functools
 from importlib import resources
 from typing import Any
 
-from google.protobuf import descriptor_pb2, descriptor_pool, message_factory
+from google.protobuf import descriptor_pb2, descriptor_pool, empty_pb2, message_factory, wrappers_pb2
 
 _POOL = descriptor_pool.DescriptorPool()
 for _file in descriptor_pb2.FileDescriptorSet.FromString(
@@ -27,6 +27,8 @@ def message(name: str) -> Any:
 @functools.cache
 def method(name: str) -> tuple[str, Any, Any]:
     """Returns the path and the request and response classes of a method such as "KeyValue.Get"."""
+    if name == "Health.Check":  # these have the encoding of its messages
+        return "/grpc.health.v1.Health/Check", empty_pb2.Empty, wrappers_pb2.Int32Value
     service, _, short = name.partition(".")
     found = _POOL.FindServiceByName(f"kv.v1.{service}").methods_by_name[short]
     return f"/kv.v1.{service}/{short}", message(found.input_type.name), message(found.output_type.name)

@@ -7,8 +7,9 @@ from typing import Any, Protocol, TypeVar
 from . import op
 from ._batch import results_of_atomic
 from ._call import Call, is_worth_trying
-from ._cluster import Cluster, jitter
+from ._cluster import Cluster
 from ._errors import ConditionFalseError, NotDoneError, QuorateError
+from ._nearest import jitter
 from ._results import Result
 from ._runtime import now, process_guard
 from ._values import json_of, text_of, to_json
