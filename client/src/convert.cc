@@ -191,6 +191,7 @@ NodeStatus NodeStatusOf(const kv::v1::GetNodeStatusResponse& status) {
   out.disk_free_bytes = status.disk_free_bytes();
   // Nodes up to 0.2.0 lack these two fields.
   out.failures_total = status.has_failures_total() ? status.failures_total() : out.errors_total;
+  out.disk_low = status.disk_low();
   out.disk_full = status.disk_full();
   out.disk_exhausted = status.disk_exhausted();
   out.change_bytes = status.change_bytes();

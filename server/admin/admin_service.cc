@@ -77,6 +77,7 @@ void DescribeDisk(const ReportedDisk& disk, kv::v1::GetNodeStatusResponse* respo
   response->set_change_bytes(disk.change_bytes);
   response->set_disk_total_bytes(disk.total_bytes);
   response->set_disk_free_bytes(disk.free_bytes);
+  response->set_disk_low(disk.state.level >= DiskLevel::kLow);
   response->set_disk_full(disk.state.level >= DiskLevel::kFull);
   response->set_disk_exhausted(disk.state.level == DiskLevel::kExhausted);
 }

@@ -99,7 +99,16 @@ class PressureTest(ClusterTest):
         nodes = self.start_on_small_disks(1)
         nodes.create_keyspace("events", "--changes", "1h")
         self.fill(nodes, "events")
-        wait_until(lambda: "shorten --changes (they take" in nodes.kvctl("health").output, PATIENCE_S, "it names them")
+        value = os.path.join(nodes.folder, "value")
+        with open(value, "wb") as file:
+            file.write(os.urandom(500_000))
+
+        def names_them():
+            # On a busy machine, compactions free up to a quarter of the disk only after the import has failed.
+            nodes.kvctl("put", "events", os.urandom(8).hex(), "@" + value)
+            return "shorten --changes (they take" in nodes.kvctl("health").output
+
+        wait_until(names_them, PATIENCE_S, "it names them")
         self.assertNotIn("No space left", nodes.nodes[0].log())
         backups = os.path.join(nodes.folder, "backups")
         self.assert_code(DONE, nodes.kvctl_again("backup", "create", backups, "events"))

@@ -230,6 +230,7 @@ struct NodeStatus {
   uint64_t disk_total_bytes = 0;  // of the volume that holds its data; 0: unknown
   uint64_t disk_free_bytes = 0;
   bool store_failed = false;       // all its replicas have stopped
+  bool disk_low = false;           // it takes no restores, clones or repartitioning
   bool disk_full = false;          // it stores no more values
   bool disk_exhausted = false;     // its replicas take no writes at all
   uint64_t change_bytes = 0;       // of its kept changes; 0 while the disk has much room

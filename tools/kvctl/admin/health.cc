@@ -263,14 +263,29 @@ std::string WaysToMakeRoom(const client::NodeStatus& status) {
   return text + "or add nodes or disk space";
 }
 
-void AddLoadFindings(const client::Node& node, const client::NodeStatus& status,
-                     absl::FunctionRef<void(Health, const std::string&)> add) {
+void AddDiskFinding(const client::NodeStatus& status,
+                    absl::FunctionRef<void(Health, const std::string&)> add) {
+  std::string space = fmt::format("with {} of {} free", BytesText(status.disk_free_bytes),
+                                  BytesText(status.disk_total_bytes));
   if (status.disk_full) {
     add(Health::kDegraded,
-        fmt::format(": its DISK IS FULL, with {} of {} free, and takes no {}. {}",
-                    BytesText(status.disk_free_bytes), BytesText(status.disk_total_bytes),
+        fmt::format(": its DISK IS FULL, {}, and takes no {}. {}", space,
                     status.disk_exhausted ? "writes" : "new values", WaysToMakeRoom(status)));
+    return;
   }
+  if (status.disk_low) {
+    space += ", and takes no restores, clones or repartitioning. " + WaysToMakeRoom(status);
+  }
+  const bool is_below_a_tenth = status.disk_free_bytes < status.disk_total_bytes / 10;
+  if (status.disk_low || is_below_a_tenth) {
+    add(is_below_a_tenth && status.disk_free_bytes < kDiskFreeBytesMin ? Health::kDegraded
+                                                                       : Health::kHealthy,
+        ": its disk is nearly full, " + space);
+  }
+}
+
+void AddLoadFindings(const client::Node& node, const client::NodeStatus& status,
+                     absl::FunctionRef<void(Health, const std::string&)> add) {
   if (!status.slow_reason.empty()) {
     add(Health::kDegraded, " is slow, and gives up its leaders: " + Printable(status.slow_reason));
   }
@@ -313,12 +328,8 @@ void AddNodeFindings(const NodeStatuses& answers, size_t index, std::vector<Find
     add(Health::kDegraded, fmt::format(": its clock is {:.1f} s {} the others'", std::abs(seconds),
                                        seconds > 0 ? "ahead of" : "behind"));
   }
+  AddDiskFinding(status, add);
   AddLoadFindings(node, status, add);
-  if (!status.disk_full && status.disk_free_bytes < status.disk_total_bytes / 10) {
-    add(status.disk_free_bytes < kDiskFreeBytesMin ? Health::kDegraded : Health::kHealthy,
-        fmt::format(": its disk is nearly full, with {} of {} free",
-                    BytesText(status.disk_free_bytes), BytesText(status.disk_total_bytes)));
-  }
   if (status.epoch != answers.state.epoch) {
     add(Health::kHealthy, fmt::format(" is at epoch {} of the cluster state", status.epoch));
   }

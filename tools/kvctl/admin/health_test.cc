@@ -93,6 +93,18 @@ TEST_F(HealthTest, AFillingDiskIsReportedAndThenDegradesTheCluster) {
   EXPECT_EQ(health(), Health::kDegraded);
 }
 
+TEST_F(HealthTest, ALowDiskIsReportedWithTheWaysToMakeRoom) {
+  client::NodeStatus& node = answers_.statuses[1].node;
+  node.disk_total_bytes = uint64_t{100} << 20;
+  node.disk_free_bytes = uint64_t{14} << 20;
+  node.change_bytes = uint64_t{40} << 20;
+  EXPECT_EQ(text(), "");
+  node.disk_low = true;
+  EXPECT_THAT(text(), HasSubstr("restores, clones or repartitioning"));
+  EXPECT_THAT(text(), HasSubstr("shorten --changes (they take 40"));
+  EXPECT_EQ(health(), Health::kHealthy);
+}
+
 TEST_F(HealthTest, ThreeNodesAreNotHealthyUntilTheClusterStateSurvivesOne) {
   answers_.state.meta.replicas = {{.node_id = 1, .incarnation = 7}};
   EXPECT_THAT(text(), HasSubstr("only one voter"));
