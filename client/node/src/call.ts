@@ -300,14 +300,19 @@ export class Call {
     const failed = this.node;
     const isDown = failure.isFromNetwork || failure.is("SHUTTING_DOWN", "WRONG_CLUSTER", "NOT_INITIALISED");
     this.#tried = (this.#tried ?? new Set<Node>()).add(failed);
-    // A region that is cut off must not use up the whole timeout.
-    const goesFar = this.#tried.size > 1 && this.deadline - now() < (this.timeoutMs * 2) / 3;
+    // A region that is cut off must not use up the whole timeout, nor stall a watch at each of its nodes in turn.
+    const hasStalled = failure.code === Code.DEADLINE_EXCEEDED || failure.is("TOO_STALE");
+    const isLate = this.deadline === Infinity ? hasStalled : this.deadline - now() < (this.timeoutMs * 2) / 3;
+    const goesFar = this.#tried.size > 1 && isLate;
     const hint = failure.is("NOT_LEADER") ? failure.detail?.leader?.address : "";
     this.node = this.#replacement ?? this.cluster.after(failed, hint, this.#tried, goesFar);
     this.#replacement = undefined;
     if (isDown) failed.isVerified = false;
-    if ((isDown || staysUnknown) && this.cluster.current === failed) {
-      this.cluster.left.add(failed);
+    const { current } = this.cluster;
+    // Otherwise each call with a short timeout would end before it has left the region.
+    const hasStalledTwice = goesFar && hasStalled && this.deadline < Infinity && this.#tried.has(current);
+    if (((isDown || staysUnknown) && current === failed) || hasStalledTwice) {
+      this.cluster.left.add(current);
       this.cluster.moveTo(this.node, failure.reason);
     }
   }

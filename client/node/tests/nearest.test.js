@@ -54,7 +54,8 @@ test("a client waits in the next region, and returns", async () => {
     const client = Object.assign(new Model({ region }), { down: /us/ });
     assert.match(await client.run(3600), /eu/);
     client.down = /us.[01]/;
-    assert.deepEqual([await client.run(region ? 31 : 121), client.moves], ["us/2", 2]);
+    // Without a region, each of three searches may have room for only one node of us.
+    assert.deepEqual([await client.run(region ? 31 : 181), client.moves], ["us/2", 2]);
   }
 });
 
@@ -140,6 +141,19 @@ test("calls of one attempt each leave a silent region", async (context) => {
     assert.match(zoneOf(cluster.current), expected);
   }
 });
+
+for (const isWatch of [true, false]) {
+  test(`two nodes that stall send ${isWatch ? "a watch" : "the next call"} to another region`, async (context) => {
+    const { cluster, zoneOf } = await pretendRegions(context, "eu/0");
+    const [call, zones] = [new Call(cluster, 3_600_000, {}), []];
+    call.deadline = isWatch ? Infinity : call.deadline - 1_800_000;
+    const stall = Failure.refusal(Code.UNAVAILABLE, "TOO_STALE", "it stalls");
+    const note = () => zones.push(`${zoneOf(call.node)} of ${zoneOf(cluster.current)}`);
+    await call.run(async () => note() < 3 && Promise.reject(stall));
+    assert.match(zones[1], /^eu.. of eu/);
+    assert.match(zones[2], isWatch ? /^(us|ap).. of eu/ : /^(us|ap).. of (us|ap)/);
+  });
+}
 
 testKeys("an unknown region is only logged", async ({ name }) => {
   const warnings = [];

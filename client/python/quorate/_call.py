@@ -227,15 +227,20 @@ class Call:
         failed = self.node
         is_down = failure.is_from_network or failure.reason in ("SHUTTING_DOWN", "WRONG_CLUSTER", "NOT_INITIALISED")
         self._tried.add(failed)
-        # A region that is cut off must not use up the whole timeout.
-        goes_far = len(self._tried) > 1 and self.deadline - now() < self._timeout * 2 / 3
+        # A region that is cut off must not use up the whole timeout, nor stall a watch at each of its nodes in turn.
+        has_stalled = failure.code == DEADLINE_EXCEEDED or failure.reason == "TOO_STALE"
+        is_late = has_stalled if self.deadline == math.inf else self.deadline - now() < self._timeout * 2 / 3
+        goes_far = len(self._tried) > 1 and is_late
         hint = failure.detail.leader.address if failure.reason == "NOT_LEADER" else ""
         self.node = self.cluster.after(failed, hint, self._tried, goes_far)
         if is_down:
             failed.is_verified = False
-        if (is_down or stays_unknown) and self.cluster.current is failed and self.node is not failed:
-            self.cluster.left.add(failed)
-            log.info("leaving node %s for %s: %s", failed.address, self.node.address, failure.reason)
+        current = self.cluster.current
+        # Otherwise each call with a short timeout would end before it has left the region.
+        has_stalled_twice = goes_far and has_stalled and self.deadline < math.inf and current in self._tried
+        if ((is_down or stays_unknown) and current is failed or has_stalled_twice) and self.node is not current:
+            self.cluster.left.add(current)
+            log.info("leaving node %s for %s: %s", current.address, self.node.address, failure.reason)
             self.cluster.current = self.node
 
 

@@ -53,7 +53,8 @@ class RulesTest(unittest.TestCase):
             self.assertEqual({Model("ap/0", region).run(2) for _ in range(100)}, set(zones))
 
     def test_a_client_waits_in_the_next_region_and_returns(self):
-        for region, seconds in (("us", 31), ("", 121)):
+        # Without a region, each of three searches may have room for only one node of us.
+        for region, seconds in (("us", 31), ("", 181)):
             client = Model("ap/0", region)
             client.down = "us"
             self.assertRegex(client.run(3600), "eu")
@@ -156,6 +157,20 @@ class ClientTest(KeyspaceTest):
                 call.deadline -= 1800
                 self.assertEqual([fail(call if is_long else Call(call.cluster, 3600)) for _ in range(3)],
                                  [True, not is_long, False])
+
+    def test_two_nodes_that_stall_send_a_watch_or_the_next_call_to_another_region(self):
+        self.pretend_regions()
+        self.enterContext(unittest.mock.patch.object(Nearest, "is_due", return_value=False))
+        for is_watch in (True, False):
+            with quorate.connect("eu/0:1", region="eu", timeout=PATIENCE_S) as client:
+                client.ping()
+                call = Call(client._inner._cluster, 3600)
+                call.deadline = math.inf if is_watch else call.deadline - 3600
+                for _ in range(2):
+                    self.assertRegex(call.node.address, "eu")
+                    call._leave_node(Failure(UNAVAILABLE, "it stalls", reason="TOO_STALE"), False)
+                self.assertNotRegex(call.node.address, "eu")
+                self.assertEqual(call.cluster.current.address.startswith("eu"), is_watch)
 
     def test_an_unknown_region_is_only_logged(self):
         with self.assertLogs("quorate", "WARNING"), quorate.connect(NODE, region="mars", timeout=PATIENCE_S) as client:

@@ -81,9 +81,9 @@ Router::Lookup Operation::FindRoute() {
     case Scope::kKeyspace: {
       const auto found = parts_->router->FindKeyspace(spec_.keyspace, turn_, &route_);
       if (spec_.read) {
-        parts_->router->SortByDistance(&route_);
+        parts_->router->SortByDistance(&route_, turn_);
         // The nearest region may be cut off from the leaders, and must not use up the timeout.
-        if (attempts_ % 3 == 2) {
+        if (timeouts_ % 2 == 1 || attempts_ % 3 == 2) {
           std::ranges::reverse(route_.nodes);
         }
       }

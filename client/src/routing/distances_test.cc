@@ -207,6 +207,31 @@ TEST_F(DistancesTest, WatchesOpenAtTheNearestNodes) {
   }
 }
 
+TEST_F(DistancesTest, AWatchLeavesARegionOnceTwoOfItsNodesHaveFailed) {
+  state_.mutable_nodes(1)->set_zone("us/c");
+  Connect("us");
+  const auto watch = core_->Watch("k", {}, {});
+  watch->Next([](const WatchUpdate&) {});
+  for (size_t i = 0; i < 3; ++i) {
+    ASSERT_TRUE(time_.RunUntil([&] { return transport_.lines.size() > i; }));
+    EXPECT_EQ(transport_.lines[i]->address == "ap", i == 2);
+    transport_.lines[i]->Say(absl::UnavailableError("it is cut off"));
+  }
+}
+
+TEST_F(DistancesTest, TheNearestNodesTakeEqualTurns) {
+  Router router({}, "us");
+  ASSERT_TRUE(router.Install(state_).ok());
+  std::vector<uint64_t> first;
+  for (uint64_t turn = 0; turn < 4; ++turn) {
+    Route route;
+    ASSERT_EQ(router.FindKeyspace("k", turn, &route), Router::Lookup::kFound);
+    router.SortByDistance(&route, turn);
+    first.push_back(route.nodes.front());
+  }
+  EXPECT_THAT(first, ElementsAre(3, 4, 3, 4));
+}
+
 TEST_F(DistancesTest, ASloppyKeyspaceFallsBackToTheRegion) {
   Router router({}, "us");
   ASSERT_TRUE(router.Install(state_).ok());

@@ -342,10 +342,14 @@ void Router::NotePlacement(const std::string& keyspace,
   keyspaces_.NotePlacement(keyspace, placement);
 }
 
-void Router::SortByDistance(Route* route) const {
+void Router::SortByDistance(Route* route, std::optional<uint64_t> turn) const {
   route->nearest = true;
   MutexLock lock(&mutex_);
-  distances_.Sort(route->nodes);
+  const auto nearest = std::span(route->nodes).first(distances_.Sort(route->nodes));
+  if (turn && !nearest.empty()) {
+    std::ranges::sort(nearest);
+    std::ranges::rotate(nearest, nearest.begin() + static_cast<ptrdiff_t>(*turn % nearest.size()));
+  }
 }
 
 void Router::PreferNearest(Route* route, bool explores) {

@@ -117,8 +117,9 @@ class Router {
   // Records a partition's newer owners, as reported in a refusal.
   void NotePlacement(const std::string& keyspace, const kv::v1::PartitionPlacement& placement);
 
-  // Orders the nodes by their tiers (see Distances), and keeps the order within each.
-  void SortByDistance(Route* route) const;
+  // Orders the nodes by their tiers (see Distances), and keeps the order within each. With `turn`,
+  // the nodes of the nearest tier take turns at coming first.
+  void SortByDistance(Route* route, std::optional<uint64_t> turn = {}) const;
   // Like SortByDistance, but orders each tier by the time of recent reads. Set `explores` for a
   // read: nodes that have served none then come first in their tier, and occasionally another node
   // of the nearest tier does, since loads change.

@@ -230,7 +230,11 @@ void WatchCall::Continue() {
 Router::Lookup WatchCall::FindRoute(Route* route) const {
   const std::string& keyspace = request_.header().keyspace();
   const Router::Lookup found = parts_->router->FindKeyspace(keyspace, turn_, route);
-  parts_->router->SortByDistance(route);
+  parts_->router->SortByDistance(route, turn_);
+  // Each node of a region that is cut off would stall the watch in turn.
+  if (tried_.size() % 3 == 2) {
+    std::ranges::reverse(route->nodes);
+  }
   const std::string_view key = RoutedAs(request_);
   Route partition;
   if (found == Router::Lookup::kFound && (!key.empty() || route->partitions == 1) &&
