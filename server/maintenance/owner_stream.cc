@@ -254,7 +254,7 @@ Coroutine<> OwnerStream::CopyFrom(Transfer* transfer, Source* source) {
     co_await SleepUntil(paid_at);
     if (absl::IsAborted(status)) {
       reading.page.reset();  // it would leave a gap
-      reading.page_bytes = 0;
+      reading.page_bytes = reading.page_entries = 0;
       co_await SleepUntil(After(kPauseAfterFailure));
     } else if (!status.ok() || !page.more()) {
       co_return status;
@@ -270,15 +270,17 @@ Coroutine<> OwnerStream::Fetch(const Transfer* transfer, const Source* source, s
       std::min(kRoundTripsPerPage * round_trip, round_trip + kWaitBehindPageMax);
   const size_t share =
       std::min<size_t>(kDistantPagesBytesMax, parts_.bytes_per_second) / transfers_.size();
-  const size_t page_bytes =
-      std::max(kPageBytes, std::min({reading->page_bytes, kDistantPageBytesMax, share}));
+  const size_t bytes_max = std::clamp(share, kPageBytes, kDistantPageBytesMax);
+  const size_t entries = std::clamp(reading->page_entries, kPageBytes / kCopiedEntryBytes,
+                                    bytes_max / kCopiedEntryBytes);
   ReadPageRequest request;
   request.set_group_id(GroupOfOwner(ReplicaId(source->owner)).value());
   request.set_partition_group_id(transfer->group);
   request.set_placement_epoch(transfer->epoch);
   request.set_begin(std::move(begin));
-  request.set_limit(wanted > Duration::zero() ? page_bytes / kCopiedEntryBytes : kPageEntries);
-  request.set_page_bytes(static_cast<uint32_t>(page_bytes));
+  request.set_limit(wanted > Duration::zero() ? entries : kPageEntries);
+  request.set_page_bytes(
+      static_cast<uint32_t>(std::clamp(reading->page_bytes, kPageBytes, bytes_max)));
   const MonotonicTime asked = parts_.clock->Now();
   CO_ASSIGN(ReadPageResponse page, Await<ReadPageResponse>([&](auto done) {
               parts_.pages->Ask(source->node, request, After(kAnswerTimeout + 2 * wanted),
@@ -292,7 +294,8 @@ Coroutine<> OwnerStream::Fetch(const Transfer* transfer, const Source* source, s
   rate_.Spend(bytes, asked);
   reading->paid_at = rate_.free_at();
   const Duration took = std::max({parts_.clock->Now() - asked, round_trip, Duration(1)});
-  reading->page_bytes = static_cast<size_t>(wanted * static_cast<int64_t>(page_bytes) / took);
+  reading->page_bytes = static_cast<size_t>(wanted * static_cast<int64_t>(bytes) / took);
+  reading->page_entries = static_cast<size_t>(wanted * page.entries_size() / took);
   reading->page = std::move(page);
   co_return absl::OkStatus();
 }

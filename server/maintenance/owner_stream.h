@@ -70,6 +70,7 @@ class OwnerStream : public ViewListener {
   // One attempt to read a source.
   struct Reading {
     size_t page_bytes = 0;    // what the link is expected to carry in time
+    size_t page_entries = 0;  // likewise
     MonotonicTime paid_at{};  // when the rate limit allows the next request
     std::optional<internal::v1::ReadPageResponse> page{};  // fetched, and not yet being stored
   };

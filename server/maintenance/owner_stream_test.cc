@@ -1,5 +1,6 @@
 #include "server/maintenance/owner_stream.h"
 
+#include <algorithm>
 #include <memory>
 #include <set>
 
@@ -188,7 +189,8 @@ class OwnerPagesTest : public OwnerStreamTest {
     internal::v1::ReadPageResponse page;
     page.set_served(serves_(++requests_));
     int key = request.begin().empty() ? 0 : request.begin()[0] + 1;
-    for (uint32_t i = 0; i < request.page_bytes() >> 16 && key < kRecords; ++i, ++key) {
+    const uint32_t entries = std::min(request.page_bytes() >> 16, page_entries_max_);
+    for (uint32_t i = 0; i < entries && key < kRecords; ++i, ++key) {
       kv::v1::ScanEntry& entry = *page.add_entries();
       entry.set_key(std::string(1, static_cast<char>(key)));
       entry.set_value(std::string((64 << 10) - 1, 'v'));
@@ -217,6 +219,7 @@ class OwnerPagesTest : public OwnerStreamTest {
   std::function<bool(int request)> serves_ = [](int) { return true; };
   Duration record_time_{};
   int requests_ = 0;
+  uint32_t page_entries_max_ = kRecords;
   uint32_t page_bytes_max_ = 0;
 };
 
@@ -237,6 +240,14 @@ TEST_F(OwnerPagesTest, StaySmallOnANarrowLink) {
   owners_.measured.Record(NodeId(1), std::chrono::milliseconds(150));
   record_time_ = std::chrono::milliseconds(100);
   Move();
+  EXPECT_EQ(page_bytes_max_, 256u << 10);
+}
+
+TEST_F(OwnerPagesTest, GrowByWhatHasArrived) {
+  owners_.measured.Record(NodeId(1), std::chrono::milliseconds(150));
+  page_entries_max_ = 1;
+  Move();
+  EXPECT_GT(requests_, 10);
   EXPECT_EQ(page_bytes_max_, 256u << 10);
 }
 

@@ -28,6 +28,11 @@ void RoundTrips::Record(NodeId node, Duration round_trip) {
   peer.lowest = std::ranges::min(peer.samples);
 }
 
+void RoundTrips::Forget(NodeId node) {
+  const MutexLock lock(&mutex_);
+  peers_.erase(node);
+}
+
 Duration RoundTrips::LowestIn(const std::map<NodeId, Peer>& peers, NodeId node) {
   const auto found = peers.find(node);
   return found == peers.end() ? Duration::zero() : found->second.lowest;

@@ -26,6 +26,7 @@ class RoundTrips {
   [[nodiscard]] static const RoundTrips& None();
 
   void Record(NodeId node, Duration round_trip);
+  void Forget(NodeId node);
   // Returns the lowest of the last samples. It is zero for this node and for unmeasured ones.
   [[nodiscard]] Duration To(NodeId node) const;
   // Leaves out nodes with few samples, which may all be from a slow start.

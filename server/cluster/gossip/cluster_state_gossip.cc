@@ -22,6 +22,7 @@ Duration ClampedMicros(int64_t time_us) {
 // Known nodes are addressed by id, so that a node which took over another's address drops the
 // message. The remaining addresses get one without an id, which finds nodes that have moved.
 void ClusterStateGossip::SendHeartbeats(const ClusterView* view, std::set<std::string> addresses) {
+  parts_.liveness->ForgetDistancesOfSilentPeers();
   internal::v1::Envelope envelope;
   internal::v1::NodeHeartbeat* heartbeat = envelope.mutable_heartbeat();
   heartbeat->set_epoch(EpochOf(view));

@@ -2,6 +2,7 @@
 #define SERVER_CLUSTER_PEERS_LIVENESS_H_
 
 #include <algorithm>
+#include <chrono>
 #include <cstdint>
 #include <deque>
 #include <map>
@@ -144,6 +145,16 @@ class Liveness {
 
   [[nodiscard]] RoundTrips& round_trips() { return round_trips_; }
   [[nodiscard]] const RoundTrips& round_trips() const { return round_trips_; }
+  // Call it regularly, or a distant node would lengthen timeouts long after its removal.
+  void ForgetDistancesOfSilentPeers() {
+    const MonotonicTime now = clock_->Now();
+    const MutexLock lock(&mutex_);
+    for (const auto& [node_id, peer] : peers_) {
+      if (now - peer.last_heard > kDistanceKeptFor) {
+        round_trips_.Forget(node_id);
+      }
+    }
+  }
 
   // Also used for the local node.
   void SetDisk(NodeId node_id, const ReportedDisk& disk) {
@@ -159,6 +170,7 @@ class Liveness {
 
  private:
   static constexpr size_t kClockSamples = 8;
+  static constexpr Duration kDistanceKeptFor = std::chrono::minutes(1);
   // When the last of a peer's `clocks_` arrived.
   struct Comparison {
     MonotonicTime at{};

@@ -26,6 +26,19 @@ TEST(LivenessTest, WhoWasNeverHeardIsTakenForDeadInTheEnd) {
   EXPECT_FALSE(liveness.SeemsAlive(peer));
 }
 
+TEST(LivenessTest, TheDistanceOfASilentPeerIsForgottenAfterAMinute) {
+  ManualScheduler time;
+  Liveness liveness(&time, seconds(3));
+  const NodeId peer(2);
+  liveness.Heard(peer, /*epoch=*/1, /*ready=*/true);
+  liveness.round_trips().Record(peer, seconds(1));
+  for (const Duration expected : {seconds(1), seconds(0)}) {
+    time.RunFor(seconds(31));
+    liveness.ForgetDistancesOfSilentPeers();
+    EXPECT_EQ(liveness.round_trips().To(peer), expected);
+  }
+}
+
 TEST(LivenessTest, OnlyTheClockThatDiffersFromMostIsOff) {
   ManualScheduler time;
   Liveness right(&time, seconds(3));
