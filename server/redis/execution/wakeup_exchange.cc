@@ -9,7 +9,7 @@
 namespace quorate::redis {
 namespace {
 
-// A client's timeout begins only when its node has the response.
+// The leader's clock may run faster than that of the client's node.
 constexpr Duration kWaiterGrace = std::chrono::milliseconds(20);
 
 WaiterTable::Client WaiterOf(const Execution& execution) {

@@ -87,12 +87,13 @@ TEST_F(RedisNodesTest, ALeadersCrashIsOnlyAPauseAtOtherNodes) {
     const uint32_t leader = Leader().machine;
     const Connection connection = Connect(Follower());
     EXPECT_EQ(Call(connection, "DEL lock"), round == 1 ? ":0" : ":1");
-    connection->Send("SET lock 1 NX\r\nINCR n\r\nGET n\r\n");
+    connection->Send("SET lock 1 NX\r\nINCR n\r\nGET n\r\nBITFIELD b INCRBY u16 3 1\r\n");
     scheduler_.RunFor(round * std::chrono::microseconds(250));
     cluster_.Crash(leader, CrashKind::kPowerLoss);
     EXPECT_EQ(AwaitReply(connection), "+OK");
     EXPECT_EQ(AwaitReply(connection), fmt::format(":{}", round));
     ASSERT_EQ(AwaitReply(connection), std::to_string(round));
+    ASSERT_EQ(AwaitReply(connection), fmt::format("*1|:{}", round));
     StartAll();
     scheduler_.RunFor(3 * kSecond);
   }

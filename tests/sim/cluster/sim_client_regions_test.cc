@@ -98,23 +98,27 @@ INSTANTIATE_TEST_SUITE_P(Regions, ClientRegionsTest, testing::Values("us", "", "
 
 class ClientInCutRegionTest : public testing::Test, public RegionalNodes {
  protected:
-  ClientInCutRegionTest() : RegionalNodes(/*seed=*/1, /*nodes=*/12) {}
+  ClientInCutRegionTest() : RegionalNodes(/*seed=*/1, /*nodes=*/12) {
+    Found("raft", 4);
+    for (uint32_t inside = 1; inside <= cluster_.size(); inside += 3) {
+      for (uint32_t other = 1; other <= cluster_.size(); ++other) {
+        if (RegionOf(other) != 0) {
+          network_.CutBothWays(SimCluster::AddressOf(inside), SimCluster::AddressOf(other));
+        }
+      }
+    }
+    scheduler_.RunFor(std::chrono::seconds(5));
+  }
+
+  SimClient user_{&scheduler_, &network_, &cluster_, "user", cluster_.Addresses(), 2, "us"};
 };
 
 TEST_F(ClientInCutRegionTest, AScanSoonTriesAnotherRegion) {
-  Found("raft", 4);
-  SimClient user(&scheduler_, &network_, &cluster_, "user", cluster_.Addresses(), 2, "us");
-  for (uint32_t inside = 1; inside <= cluster_.size(); inside += 3) {
-    for (uint32_t other = 1; other <= cluster_.size(); ++other) {
-      if (RegionOf(other) != 0) {
-        network_.CutBothWays(SimCluster::AddressOf(inside), SimCluster::AddressOf(other));
-      }
-    }
-  }
-  scheduler_.RunFor(std::chrono::seconds(5));
+  const MonotonicTime began = user_.clock().Now();
   const auto page =
-      Await<client::Result>([&](auto done) { user.core().Scan("raft", {}, {}, done); });
+      Await<client::Result>([&](auto done) { user_.core().Scan("raft", {}, {}, done); });
   EXPECT_TRUE(page.ok()) << page.status;
+  EXPECT_LT(user_.clock().Now() - began, std::chrono::seconds(2));
 }
 
 }  // namespace
