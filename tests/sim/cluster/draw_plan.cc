@@ -130,6 +130,10 @@ absl::Status SetKnobs(const Kinds& kinds, const PlanOptions& options, SeededRand
     knobs->machines_lost = Chance(random, 0.25) ? 1 + UniformBelow(random, knobs->nodes - 1) : 0;
     knobs->recover_all = Chance(random, 0.6) ? 1 : 0;
     knobs->round_trip_ms = Chance(random, 0.15) ? 12 + UniformBelow(random, 20) : 0;
+    // A watch gets one page for each round trip, and with smaller ones would only fall behind.
+    if (knobs->round_trip_ms > 0 && knobs->watch_page_bytes > 0) {
+      knobs->watch_page_bytes = std::max<uint64_t>(knobs->watch_page_bytes, 2000);
+    }
   }
   for (const auto& [name, value] : options.settings) {
     status.Update(SetKnob(name, value, knobs));
