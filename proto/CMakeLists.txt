@@ -13,8 +13,8 @@ quorate_proto(quorate_proto_peer GRPC PROTOS internal/v1/peer.proto
 quorate_proto(quorate_proto_bench GRPC PROTOS bench/echo.proto bench/etcd.proto)
 
 quorate_library(quorate_errors SOURCES error_detail.cc grpc_status.cc keyspace_load.cc keyspace_settings.cc
-          session_token.cc
-  DEPENDS quorate_proto_kv absl::status absl::cord absl::strings gRPC::grpc++)
+          regions.cc session_token.cc
+  DEPENDS quorate_proto_kv fmt::fmt absl::status absl::cord absl::strings gRPC::grpc++)
 
 quorate_test(proto_test ONE_THREAD SOURCES method_test.cc
   DEPENDS quorate_errors quorate_proto_kv_service absl::statusor)

@@ -255,6 +255,18 @@ void KeepMissingSettings(const KeyspacePolicy& current, KeyspacePolicy* policy) 
   if (IsRedis(current) && policy->routing() == kv::v1::ROUTING_UNSPECIFIED) {
     policy->set_routing(current.routing());
   }
+  if (policy->regions().empty()) {
+    *policy->mutable_regions() = current.regions();
+  }
+  if (policy->read_replicas().empty()) {
+    *policy->mutable_read_replicas() = current.read_replicas();
+  }
+  if (HasRegionalQuorums(current) && policy->read_quorum() == kv::v1::QUORUM_SIZE_UNSPECIFIED) {
+    policy->set_read_quorum(current.read_quorum());
+  }
+  if (HasRegionalQuorums(current) && policy->write_quorum() == kv::v1::QUORUM_SIZE_UNSPECIFIED) {
+    policy->set_write_quorum(current.write_quorum());
+  }
   for (const KeyspaceSetting& setting : kSettings) {
     if (setting.feature_level != 0 &&
         !KeyspacePolicy::GetReflection()->HasField(*policy, FieldOf(setting))) {

@@ -1,6 +1,6 @@
-// The table of keyspace settings. Defaults, checks, policy changes and kvctl's flags and JSON all
-// come from it. Nodes use it when they apply the cluster state's log, so what a released row
-// accepts, and its default, must never change. Any thread may call these functions.
+// The table of keyspace settings other than regions. Defaults, checks, policy changes and kvctl's
+// flags and JSON all come from it. Nodes use it when they apply the cluster state's log, so what a
+// released row accepts, and its default, must never change. Any thread may call these functions.
 #ifndef PROTO_KEYSPACE_SETTINGS_H_
 #define PROTO_KEYSPACE_SETTINGS_H_
 
@@ -13,6 +13,7 @@
 #include "common/routing_key.h"
 #include "kv/v1/placement.pb.h"
 #include "proto/keyspace_kind.h"  // IWYU pragma: export
+#include "proto/regions.h"        // IWYU pragma: export
 
 namespace quorate {
 
@@ -106,8 +107,8 @@ struct KeyspaceSetting {
 
 // Removes optional settings that are 0, so that nodes which lack them accept the policy.
 void ClearZeroSettings(kv::v1::KeyspacePolicy* policy);
-// Copies the optional settings that `policy` lacks from `current`, and likewise routing = redis,
-// which released clients read as the default.
+// Copies the optional settings and regions that `policy` lacks from `current`. It does the same for
+// routing = redis and regional quorums, which released clients read as the defaults.
 void KeepMissingSettings(const kv::v1::KeyspacePolicy& current, kv::v1::KeyspacePolicy* policy);
 
 }  // namespace quorate

@@ -335,7 +335,8 @@ bool IsSuperseded(const internal::v1::ClusterState& state, const kv::v1::Node& n
     return other.node().node_id() > node.node_id() && other.node().address() == node.address();
   };
   return std::ranges::any_of(state.nodes(), succeeds) &&
-         !ReplicaCounts(state).contains(NodeId(node.node_id()));
+         !ReplicaCounts(state).contains(NodeId(node.node_id())) &&
+         !HoldsReadReplica(state, NodeId(node.node_id()));
 }
 
 }  // namespace
@@ -382,6 +383,23 @@ void NodeMetrics::AddPeers() {
            [count] { return count(false); });
   AddGauge("quorate_peers_alive", "Peers that sent a heartbeat recently.",
            [count] { return count(true); });
+  Add({.name = "quorate_peer_sent_bytes_total",
+       .help = "Bytes of the envelopes sent to other nodes, by the receiver's region.",
+       .labels = {"region"}},
+      "counter", [this] {
+        const auto view = parts_.view->Get();
+        std::map<std::string, double> by_region = {{"", 0}};
+        for (const auto& [node, bytes] : parts_.messenger->sent_bytes()) {
+          by_region[std::string(view == nullptr ? ""
+                                                : RegionOfNode(view->state(), node.value()))] +=
+              static_cast<double>(bytes);
+        }
+        Samples samples;
+        for (const auto& [region, bytes] : by_region) {
+          samples.push_back({{region}, bytes});
+        }
+        return samples;
+      });
   AddGauge("quorate_clock_offset_seconds",
            "How far this node's clock is ahead of the median of the live nodes.",
            [this] { return SecondsOf(parts_.liveness->OwnClockOffset().value_or(Duration())); });

@@ -91,8 +91,8 @@ R Blocking(Client& client, Function function, const Arguments&... arguments) {
 
 // Members are in construction order. ~Client shuts them down in its own order.
 struct Client::Parts {
-  Parts(const TlsPaths& tls, const std::string& token_file)
-      : transport(GrpcTransport::Create(&clock, &poller, tls, token_file)) {}
+  Parts(const TlsPaths& tls, const std::string& token_file, const std::string& region)
+      : transport(GrpcTransport::Create(&clock, &poller, tls, token_file, region)) {}
 
   KernelClock clock;
   EventLoop timers{"client-timers", &clock};
@@ -129,7 +129,7 @@ absl::StatusOr<std::unique_ptr<Client>> Client::Connect(const ClientOptions& opt
     RETURN_IF_ERROR(ReadClientMaterial(tls, WallSecondsOf(KernelClock())).status());
   }
   RETURN_IF_ERROR(CheckTokenFile(credentials));
-  auto parts = std::make_shared<Parts>(tls, credentials.token_file);
+  auto parts = std::make_shared<Parts>(tls, credentials.token_file, options.region);
   ClientCoreOptions core;
   core.endpoints = std::move(addresses);
   core.transport = parts->transport.get();

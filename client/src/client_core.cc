@@ -211,17 +211,17 @@ BatchResult BatchOfOne(const WriteResult& written) {
 
 // What fits into one request, or a single write that does not, by its value or its condition's.
 void StartBatchPart(std::shared_ptr<CoreParts> parts, const std::string& keyspace,
-                    BatchOperations operations, MonotonicTime deadline,
+                    BatchOperations operations, MonotonicTime deadline, QuorumSize quorum,
                     Handler<BatchResult> handler) {
   if (FitsOneRequest(operations)) {
-    std::make_shared<BatchCall>(std::move(parts), keyspace, std::move(operations), deadline,
+    std::make_shared<BatchCall>(std::move(parts), keyspace, std::move(operations), deadline, quorum,
                                 std::move(handler))
         ->Start();
     return;
   }
   const BatchOperation& write = operations.all().front();
   const WriteOptions options{
-      .condition = write.condition, .context = write.context, .ttl = write.ttl};
+      .condition = write.condition, .quorum = quorum, .context = write.context, .ttl = write.ttl};
   OperationSpec spec = WriteSpec(keyspace, write.key, deadline, options);
   Handler<WriteResult> done = [handler = std::move(handler)](const WriteResult& written) mutable {
     handler(BatchOfOne(written));
@@ -236,7 +236,7 @@ void StartBatchPart(std::shared_ptr<CoreParts> parts, const std::string& keyspac
 }
 
 void StartLargeBatch(const std::shared_ptr<CoreParts>& parts, const std::string& keyspace,
-                     BatchOperations operations, MonotonicTime deadline,
+                     BatchOperations operations, MonotonicTime deadline, QuorumSize quorum,
                      Handler<BatchResult> handler) {
   SplitBatch::Spec spec;
   spec.inflight_max = parts->inflight_max;
@@ -246,9 +246,9 @@ void StartLargeBatch(const std::shared_ptr<CoreParts>& parts, const std::string&
     (void)parts->router->FindKey(keyspace, key, &route);  // the parts report an unknown keyspace
     return route.group;
   };
-  spec.send = [parts, keyspace, deadline](BatchOperations part, Handler<BatchResult> done) {
+  spec.send = [parts, keyspace, deadline, quorum](BatchOperations part, Handler<BatchResult> done) {
     if (parts->clock->Now() < deadline) {
-      StartBatchPart(parts, keyspace, std::move(part), deadline, std::move(done));
+      StartBatchPart(parts, keyspace, std::move(part), deadline, quorum, std::move(done));
       return;
     }
     done(RefusedBatch(
@@ -464,16 +464,18 @@ void ClientCore::Batch(const std::string& keyspace, const BatchOperations& opera
   // Splitting needs the keyspace's partitions.
   FindKeyspace(
       keyspace, {.timeout = options.timeout},
-      [parts = parts_, keyspace, operations = operations, deadline,
+      [parts = parts_, keyspace, operations = operations, deadline, quorum = options.quorum,
        handler = std::move(handler)](const Result& found) mutable {
         if (!found.ok()) {
           handler(RefusedBatch(operations.all().size(), found));
           return;
         }
         if (FitsOneRequest(operations)) {
-          StartBatchPart(parts, keyspace, std::move(operations), deadline, std::move(handler));
+          StartBatchPart(parts, keyspace, std::move(operations), deadline, quorum,
+                         std::move(handler));
         } else {
-          StartLargeBatch(parts, keyspace, std::move(operations), deadline, std::move(handler));
+          StartLargeBatch(parts, keyspace, std::move(operations), deadline, quorum,
+                          std::move(handler));
         }
       });
 }

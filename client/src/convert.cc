@@ -26,7 +26,7 @@ static_assert(static_cast<int>(ReadMode::kAny) == kv::v1::READ_MODE_ANY);
 static_assert(static_cast<int>(LeaseUse::kOff) == kv::v1::LEASE_USE_OFF);
 static_assert(static_cast<int>(ReplicaRole::kOwner) == kv::v1::REPLICA_ROLE_OWNER);
 static_assert(static_cast<int>(ServedBy::kReplica) == kv::v1::SERVED_BY_REPLICA);
-static_assert(static_cast<int>(QuorumSize::kAll) == kv::v1::QUORUM_SIZE_ALL);
+static_assert(static_cast<int>(QuorumSize::kEach) == kv::v1::QUORUM_SIZE_EACH);
 static_assert(static_cast<int>(OnPartition::kSloppy) == kv::v1::ON_PARTITION_SLOPPY);
 static_assert(static_cast<int>(Conflict::kSiblings) == kv::v1::CONFLICT_SIBLINGS);
 static_assert(static_cast<int>(ClusterTaskKind::kRestore) == kv::v1::TASK_KIND_RESTORE);
@@ -69,7 +69,8 @@ Receipt ReceiptOf(const kv::v1::ConsistencyReceipt& receipt) {
       .restamped = receipt.restamped(),
       .age_max_ms = receipt.has_age_max_ms() ? std::optional(receipt.age_max_ms()) : std::nullopt,
       .stand_ins = {receipt.stand_ins().begin(), receipt.stand_ins().end()},
-      .position = PositionOf(receipt)};
+      .position = PositionOf(receipt),
+      .region = receipt.region()};
 }
 
 ScanEntry EntryOf(kv::v1::ScanEntry&& entry) {
@@ -94,7 +95,9 @@ Node NodeOf(const kv::v1::Node& node) {
           .removed = node.removed(),
           .feature_level = node.feature_level(),
           .leaders_drained = node.leaders_drained(),
-          .resp_address = node.resp_address()};
+          .resp_address = node.resp_address(),
+          .announced_zone =
+              node.has_announced_zone() ? std::optional(node.announced_zone()) : std::nullopt};
 }
 
 Partition PartitionOf(const kv::v1::PartitionPlacement& placement) {
@@ -103,11 +106,12 @@ Partition PartitionOf(const kv::v1::PartitionPlacement& placement) {
   out.group_id = placement.group_id();
   out.epoch = placement.epoch();
   out.pinned = placement.pinned();
-  for (const auto& replica : placement.replicas()) {
-    out.replicas.push_back({.node_id = replica.node_id(), .incarnation = replica.incarnation()});
-  }
-  for (const auto& replica : placement.coming()) {
-    out.coming.push_back({.node_id = replica.node_id(), .incarnation = replica.incarnation()});
+  for (const auto& [from, to] : {std::pair(&placement.replicas(), &out.replicas),
+                                 std::pair(&placement.coming(), &out.coming),
+                                 std::pair(&placement.read_replicas(), &out.read_replicas)}) {
+    for (const auto& replica : *from) {
+      to->push_back({.node_id = replica.node_id(), .incarnation = replica.incarnation()});
+    }
   }
   return out;
 }
@@ -181,6 +185,9 @@ NodeStatus NodeStatusOf(const kv::v1::GetNodeStatusResponse& status) {
                          .epoch = peer.epoch(),
                          .other_history = peer.other_history(),
                          .relay_node = peer.relay_node()});
+    if (peer.has_round_trip_ms()) {
+      out.peers.back().round_trip = std::chrono::milliseconds(peer.round_trip_ms());
+    }
   }
   out.uptime_ms = status.uptime_ms();
   out.requests_total = status.requests_total();

@@ -56,11 +56,13 @@ ScanPage ScanNewest(ClientCore& core, const Keyspace& keyspace, const ScanRange&
   options->read = ReadMode::kDefault;
   options->quorum = QuorumSize::kAll;
   for (const KeyspaceInfo& each : known.state.keyspaces) {
-    if (each.name == keyspace.name()) {
+    if (each.name == keyspace.name() && HasRegionalQuorums(each.policy)) {
+      options->quorum = QuorumSize::kEach;
+    } else if (each.name == keyspace.name()) {
       const uint32_t replicas = each.policy.replicas;
       const Policy& older = each.change ? each.change->from : each.policy;
-      const auto written = std::min(OwnersIn(each.policy.write_quorum, replicas),
-                                    OwnersIn(older.write_quorum, replicas));
+      const auto written = std::min(OwnersIn(each.policy.write_quorum, each.policy),
+                                    OwnersIn(older.write_quorum, each.policy));
       options->quorum = static_cast<QuorumSize>(replicas + 1 - written);
     }
   }
@@ -102,7 +104,9 @@ DeletePrefixResult Keyspace::DeletePrefix(std::string_view prefix,
     }
     std::vector<std::string> keys;
     std::ranges::transform(page.entries, std::back_inserter(keys), &ScanEntry::key);
-    const DeleteManyResult deleted = DeleteMany(keys, {.timeout = timeout});
+    // With siblings, a `local` delete would miss what the scan has found in other regions.
+    const QuorumSize quorum = scan.quorum == QuorumSize::kEach ? scan.quorum : QuorumSize::kDefault;
+    const DeleteManyResult deleted = DeleteMany(keys, {.timeout = timeout, .quorum = quorum});
     may_have_deleted |= std::ranges::any_of(
         deleted.operations, [](const Result& each) { return each.outcome != Outcome::kNotDone; });
     static_cast<Result&>(result) = page.ok() ? static_cast<const Result&>(deleted) : page;

@@ -93,7 +93,8 @@ std::string PrintedText(ReadMode mode) {
 }
 
 std::string PrintedText(QuorumSize size) {
-  return WordOf(size, {"default", "1", "2", "3", "4", "5", "6", "7", "quorum", "all"});
+  return WordOf(size,
+                {"default", "1", "2", "3", "4", "5", "6", "7", "quorum", "all", "local", "each"});
 }
 
 std::string PrintedText(BatchOperation::Kind kind) {

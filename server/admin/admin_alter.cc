@@ -28,10 +28,13 @@ using internal::v1::ClusterState;
 // Returns nullopt if the keyspace already has the requested policy, or is changing to it.
 absl::StatusOr<std::optional<ClusterCommand>> PlanAlteration(
     const ClusterState& state, const kv::v1::Keyspace& keyspace,
-    const kv::v1::AlterKeyspaceRequest& asked) {
+    const kv::v1::AlterKeyspaceRequest& asked, uint32_t default_replicas) {
   const kv::v1::KeyspacePolicy& present = TargetPolicy(keyspace);
   kv::v1::KeyspacePolicy whole = asked.policy();
   KeepMissingSettings(present, &whole);
+  if (whole.replicas() == 0 && whole.regions().empty()) {
+    whole.set_replicas(default_replicas);
+  }
   ASSIGN_OR_RETURN(const auto policy, CompleteRequestedPolicy(whole));
   // This precedes the epoch check: a retry of a finished change has an old epoch, and succeeds.
   if (SamePolicy(present, policy)) {
@@ -51,18 +54,24 @@ absl::StatusOr<std::optional<ClusterCommand>> PlanAlteration(
   return IfItChanges(state, command);
 }
 
-// Sets `before` to the number of replicas, if that changes.
+// Sets `before` to the policy, unless an earlier attempt has set it and changed the keyspace.
 absl::StatusOr<std::optional<ClusterCommand>> PlanResize(
-    const ClusterView& view, const kv::v1::ResizeKeyspaceRequest& request, uint32_t* before) {
+    const ClusterView& view, const kv::v1::ResizeKeyspaceRequest& request,
+    std::optional<kv::v1::KeyspacePolicy>* before) {
+  RETURN_IF_ERROR(CheckAllKnown(request.regions()));
   ASSIGN_OR_RETURN(const auto keyspace, RequireKeyspace(view, request.name()));
-  if (const uint32_t now = keyspace->policy().replicas(); now != request.replicas()) {
-    *before = now;
-  }
   ClusterCommand command;
+  if (request.has_regions()) {
+    *command.mutable_resize_keyspace()->mutable_regions() = request.regions();
+  }
   command.mutable_resize_keyspace()->set_keyspace_id(keyspace->keyspace_id());
   command.mutable_resize_keyspace()->set_replicas(request.replicas());
   command.mutable_resize_keyspace()->set_policy_epoch(keyspace->policy_epoch());
-  return IfItChanges(view.state(), command);
+  auto planned = IfItChanges(view.state(), command);
+  if (!*before || planned.value_or(std::nullopt)) {
+    *before = keyspace->policy();
+  }
+  return planned;
 }
 
 // Returns the policy to copy to, or nullopt if the keyspace has it or is being copied to it.
@@ -77,7 +86,7 @@ absl::StatusOr<std::optional<kv::v1::KeyspacePolicy>> PolicyToCopyTo(
   if (to.routing() == kv::v1::ROUTING_REDIS) {
     return InvalidField("replicas",
                         "of a Redis keyspace change without a copy: use "
-                        "ResizeKeyspace (kvctl keyspace alter with only --replicas)");
+                        "ResizeKeyspace (kvctl keyspace alter with only --replicas or --regions)");
   }
   if (!IsQuorum(keyspace) && to.replication() == kv::v1::REPLICATION_QUORUM &&
       !asked.accept_loss_of_raft() && !asked.dry_run()) {
@@ -155,17 +164,14 @@ absl::StatusOr<kv::v1::Keyspace> KeyspaceAfter(const absl::StatusOr<ClusterState
 void NodeAdminService::Handle(const CallContext& call, const kv::v1::AlterKeyspaceRequest& request,
                               Reply<kv::v1::AlterKeyspaceResponse> reply) {
   const auto change = NewChange(call, request.dry_run());
-  kv::v1::AlterKeyspaceRequest asked = request;
-  if (asked.policy().replicas() == 0) {
-    asked.mutable_policy()->set_replicas(parts_.default_replicas);
-  }
-  change->plan = [asked, script_use = CheckScriptUse(parts_, call, asked.policy())](
+  change->plan = [this, asked = request,
+                  script_use = CheckScriptUse(parts_, call, request.policy())](
                      const ClusterView& view) -> absl::StatusOr<std::optional<ClusterCommand>> {
     ASSIGN_OR_RETURN(const auto keyspace, RequireKeyspace(view, asked.name()));
     if (TargetPolicy(*keyspace).scripts() != kv::v1::SCRIPT_USE_ON) {
       RETURN_IF_ERROR(script_use);
     }
-    return PlanAlteration(view.state(), *keyspace, asked);
+    return PlanAlteration(view.state(), *keyspace, asked, parts_.default_replicas);
   };
   change->done = [this, name = request.name(), reply = std::move(reply)](
                      absl::StatusOr<ClusterState> state, bool changed) mutable {
@@ -196,7 +202,7 @@ void NodeAdminService::Handle(const CallContext& call, const kv::v1::AlterKeyspa
 void NodeAdminService::Handle(const CallContext& call, const kv::v1::ResizeKeyspaceRequest& request,
                               Reply<kv::v1::ResizeKeyspaceResponse> reply) {
   const auto change = NewChange(call, request.dry_run());
-  auto before = std::make_shared<uint32_t>(request.replicas());
+  auto before = std::make_shared<std::optional<kv::v1::KeyspacePolicy>>();
   change->plan = [request, before](const ClusterView& view) {
     return PlanResize(view, request, before.get());
   };
@@ -208,8 +214,9 @@ void NodeAdminService::Handle(const CallContext& call, const kv::v1::ResizeKeysp
       return;
     }
     kv::v1::ResizeKeyspaceResponse response;
+    *response.mutable_policy_before() = before->value_or(keyspace->policy());
+    response.set_replicas_before(response.policy_before().replicas());
     *response.mutable_keyspace() = *std::move(keyspace);
-    response.set_replicas_before(*before);
     reply(std::move(response));
   };
   changes_.Run(change);

@@ -64,8 +64,11 @@ absl::StatusOr<std::optional<ClusterCommand>> PlanMove(const ClusterState& state
     return InvalidField("to_node", fmt::format("node {} holds a replica already", asked.to_node()));
   }
   if (leaving == nullptr) {
-    return InvalidField("from_node", fmt::format("node {} holds no replica of partition {}",
-                                                 asked.from_node(), placement.partition()));
+    const bool reads = ReplicaOn(NodeId(asked.from_node()), placement.read_replicas()) != nullptr;
+    return InvalidField("from_node",
+                        fmt::format("node {} holds no replica of partition {}{}", asked.from_node(),
+                                    placement.partition(),
+                                    reads ? " that votes; a drain moves its read replicas" : ""));
   }
   command.mutable_begin_move()->set_group_id(placement.group_id());
   command.mutable_begin_move()->add_leaving(leaving->incarnation());
@@ -104,7 +107,8 @@ absl::StatusOr<std::optional<ClusterCommand>> PlanRecovery(
            !replica.discarded();
   };
   if (std::none_of(placement.replicas().begin(), placement.replicas().end(), holds) &&
-      std::none_of(placement.coming().begin(), placement.coming().end(), holds)) {
+      std::none_of(placement.coming().begin(), placement.coming().end(), holds) &&
+      std::ranges::none_of(placement.read_replicas(), holds)) {
     return InvalidField(
         "incarnation", fmt::format("node {} holds no replica {} of partition {}", asked.from_node(),
                                    asked.incarnation(), placement.partition()));
@@ -113,10 +117,10 @@ absl::StatusOr<std::optional<ClusterCommand>> PlanRecovery(
 }
 
 // Dropped keyspaces are left out, since one that cannot move is purged.
-auto PlanMovesOfLiveData(ClusterState state, const NodeObservations& observed) {
+auto PlanMovesOfLiveData(ClusterState state, const NodeObservations& observed, NodeId node) {
   auto& keyspaces = *state.mutable_keyspaces();
   keyspaces.erase(std::remove_if(keyspaces.begin(), keyspaces.end(), IsKept), keyspaces.end());
-  return PlanMoves(state, observed);
+  return PlanMoves(state, observed, node);
 }
 
 absl::StatusOr<std::optional<ClusterCommand>> PlanLeaderDrain(
@@ -164,7 +168,8 @@ absl::StatusOr<std::optional<ClusterCommand>> PlanNodeState(const ClusterState& 
   // A live node whose replicas fit nowhere else would drain for ever. For a dead node, the replicas
   // that do fit are still rebuilt.
   if (!asked.undo() && alive) {
-    if (const auto moves = PlanMovesOfLiveData(std::move(tried), observed); !moves.ok()) {
+    if (const auto moves = PlanMovesOfLiveData(std::move(tried), observed, NodeId(asked.node_id()));
+        !moves.ok()) {
       return InvalidField("node_id", std::string(moves.status().message()));
     }
   }
@@ -182,7 +187,7 @@ void AddPlannedMoves(const ClusterState& state, const NodeObservations& observed
     planned->set_from_node(node_id.value());
     planned->set_to_node(meta->to_nodes_size() > 0 ? meta->to_nodes(0) : 0);
   }
-  const auto moves = PlanMovesOfLiveData(state, observed);
+  const auto moves = PlanMovesOfLiveData(state, observed, node_id);
   if (!moves.ok()) {
     return;
   }

@@ -69,6 +69,7 @@ void AddPeers(const ClusterView& view, const Liveness& liveness, const MetaClien
       // Report at least 1, because 0 means "never".
       peer->set_last_heard_ms(std::max<uint64_t>(1, MillisOf(now - heard->last_heard)));
       peer->set_epoch(heard->epoch);
+      peer->set_round_trip_ms(static_cast<uint32_t>(MillisOf(liveness.round_trips().To(node_id))));
     }
   }
 }
@@ -204,7 +205,9 @@ void NodeAdminService::Handle(const CallContext& call, const kv::v1::CreateKeysp
   absl::Status status = CheckKeyspaceName("name", request.name());
   status.Update(CheckScriptUse(parts_, call, request.policy()));
   kv::v1::KeyspacePolicy asked = request.policy();
-  asked.set_replicas(asked.replicas() == 0 ? parts_.default_replicas : asked.replicas());
+  if (asked.replicas() == 0 && asked.regions().empty()) {
+    asked.set_replicas(parts_.default_replicas);
+  }
   auto policy = status.ok() ? CompleteRequestedPolicy(asked)
                             : absl::StatusOr<kv::v1::KeyspacePolicy>(std::move(status));
   if (!policy.ok()) {

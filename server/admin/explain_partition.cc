@@ -10,7 +10,7 @@
 #include "server/cluster/planning/move_end.h"
 #include "server/cluster/planning/replacements.h"
 #include "server/cluster/state/cluster_state_moves.h"
-#include "server/placement/load_bounds.h"
+#include "server/placement/load_counter.h"
 #include "server/placement/node_list.h"
 #include "server/placement/zone_tree.h"
 #include "server/placement/zone_use.h"
@@ -72,8 +72,7 @@ class Explainer {
       for (const internal::v1::NodeRecord& record : state_.nodes()) {
         const kv::v1::Node& node = record.node();
         const NodeId id(node.node_id());
-        const bool has = ReplicaOn(id, placement_.replicas()) != nullptr ||
-                         ReplicaOn(id, placement_.coming()) != nullptr;
+        const bool has = HoldsReplica(id, placement_);
         if (has == with_one && (has || !node.removed())) {
           Add(node, response.add_nodes());
         }
@@ -85,18 +84,9 @@ class Explainer {
 
  private:
   void CountLoads() {
-    loads_.resize(nodes_.size());
-    for (const kv::v1::PartitionPlacement& placement : keyspace_.partitions()) {
-      for (const NodeId owner : TargetOwners(placement)) {
-        if (const auto index = nodes_.IndexOf(owner)) {
-          ++loads_[*index];
-        }
-      }
-    }
+    const std::vector<PlacedKeyspace> parts = AsPlaced(keyspace_, conditions_, capacities_);
     if (nodes_.size() > 0) {
-      bounds_ = ComputeLoadBounds(nodes_.nodes(),
-                                  {{std::min(keyspace_.policy().replicas(), nodes_.size()),
-                                    static_cast<uint64_t>(keyspace_.partitions_size())}});
+      held_ = LoadCounter(nodes_).Of(SortedById(parts));
     }
   }
 
@@ -111,7 +101,13 @@ class Explainer {
         placement_.coming().empty() ? now : ReplicaOn(id, placement_.coming());
     explanation->set_node_id(node.node_id());
     explanation->set_zone(node.zone());
-    if (now == nullptr && then == nullptr) {
+    if (const kv::v1::ReplicaRef* const reads = ReplicaOn(id, placement_.read_replicas())) {
+      explanation->set_role("reads");
+      explanation->set_why(
+          std::string("it is a read replica") +
+          (conditions_.IsFilled(*reads) ? "" : ", and is not known to have its data") +
+          ConditionText(*reads));
+    } else if (now == nullptr && then == nullptr) {
       explanation->set_role("none");
       explanation->set_why(WhyNone(node));
     } else if (then == nullptr) {
@@ -157,7 +153,8 @@ class Explainer {
     if (!WillOwn(NodeId(now.node_id()))) {
       return next_.begin && next_.begin->to_nodes().empty()
                  ? "; it is surplus, and is to be dropped"
-                 : "; it is to leave, for a better spread over zones";
+             : next_.rank < 2 ? "; it is to leave for another region"
+                              : "; it is to leave, for a better spread over zones";
     }
     if (conditions_.ObservationOf(now).alive) {
       return "";
@@ -196,6 +193,11 @@ class Explainer {
     if (WillOwn(id)) {
       return "the planner has chosen it for the next move";
     }
+    if (!conditions_.IsInRegions(id, keyspace_.policy())) {
+      return ReplicasIn(keyspace_.policy().read_replicas(), conditions_.RegionOf(id)) == 0
+                 ? "it is outside the keyspace's regions"
+                 : "its region has only read replicas, and this partition's are on other nodes";
+    }
     if (observation.gone) {
       return "it has been silent for long, and gets no replicas until it is back";
     }
@@ -211,7 +213,7 @@ class Explainer {
     const NodeIndex index = *nodes_.IndexOf(id);
     return fmt::format("{}{}; it has {} replicas of the keyspace, its bounds are {} to {}",
                        observation.alive ? "" : "it does not answer; ", ZoneSpreadText(index),
-                       loads_[index], bounds_[index].least, bounds_[index].most);
+                       held_.replicas[index], held_.bounds[index].least, held_.bounds[index].most);
   }
 
   // Says how the zone spread would change if the candidate replaced each owner.
@@ -230,6 +232,10 @@ class Explainer {
     std::vector<NodeId> worse;
     std::vector<NodeId> equal;
     for (const NodeIndex owner : staying) {
+      if (!keyspace_.policy().regions().empty() &&
+          !nodes_.nodes()[owner].IsIn(conditions_.RegionOf(nodes_.IdOf(candidate)))) {
+        continue;
+      }
       use.Remove(owner);
       const auto order = use.Compare(candidate, owner);
       if (order <= 0) {
@@ -289,9 +295,7 @@ class Explainer {
   const Replacement next_;
   // The owners after the current move and the next one have finished.
   const PartitionOwners owners_;
-  // The keyspace's replica counts, indexed like `nodes_`.
-  std::vector<uint64_t> loads_;
-  std::vector<LoadBounds> bounds_;
+  HeldReplicas held_;  // of the keyspace, indexed like `nodes_`
 };
 
 }  // namespace

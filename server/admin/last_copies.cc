@@ -20,8 +20,7 @@ void AddLastCopies(const internal::v1::ClusterState& state, const NodeObservatio
   const NodeConditions nodes(state, observed);
   for (const kv::v1::Keyspace& keyspace : state.keyspaces()) {
     for (const kv::v1::PartitionPlacement& placement : keyspace.partitions()) {
-      const bool has_one = ReplicaOn(node, placement.replicas()) != nullptr ||
-                           ReplicaOn(node, placement.coming()) != nullptr;
+      const bool has_one = HoldsReplica(node, placement);
       // Cancelling a move exchanges its two sides.
       const auto& copies = WasCancelled(placement) ? placement.coming() : placement.replicas();
       const kv::v1::ReplicaRef* const rebuilt = has_one ? Rebuilt(placement) : nullptr;
@@ -30,7 +29,10 @@ void AddLastCopies(const internal::v1::ClusterState& state, const NodeObservatio
                (rebuilt == nullptr || rebuilt->node_id() != replica.node_id());
       };
       if (!has_one || !RulesOf(keyspace).has_user_data || IsBeingErased(keyspace) ||
-          std::any_of(copies.begin(), copies.end(), is_left)) {
+          std::any_of(copies.begin(), copies.end(), is_left) ||
+          std::ranges::any_of(placement.read_replicas(), [&](const auto& each) {
+            return is_left(each) && nodes.IsFilled(each);
+          })) {
         continue;
       }
       response->set_last_copies_total(response->last_copies_total() + 1);

@@ -9,6 +9,7 @@
 #include "server/cluster/planning/balancing.h"
 #include "server/cluster/planning/move_end.h"
 #include "server/cluster/planning/node_timers.h"
+#include "server/cluster/planning/read_replicas.h"
 #include "server/cluster/planning/replacements.h"
 #include "server/cluster/planning/step_list.h"
 #include "server/cluster/state/cluster_state_moves.h"
@@ -39,9 +40,11 @@ std::vector<const ReplicaRef*> ReplicasBeyond(const Replicas& a, const Replicas&
 template <class Call>
 void ForDrainedOf(const PartitionPlacement& placement, const NodeConditions& nodes,
                   const Call& call) {
-  for (const ReplicaRef& replica : placement.replicas()) {
-    if (nodes.IsDrained(replica)) {
-      call(NodeId(replica.node_id()));
+  for (const auto* const replicas : {&placement.replicas(), &placement.read_replicas()}) {
+    for (const ReplicaRef& replica : *replicas) {
+      if (nodes.IsDrained(replica)) {
+        call(NodeId(replica.node_id()));
+      }
     }
   }
   for (const ReplicaRef& replica : placement.coming()) {
@@ -93,19 +96,40 @@ void SurveyQueued(const std::vector<Replacement>& replacements, const NodeCondit
   }
 }
 
+void SurveyReadReplicas(const NodeConditions& nodes, const DiskCapacities& disks,
+                        TaskSurvey* survey) {
+  for (const ReadReplicaStep& step : ReadReplicaStepsFor(nodes, disks)) {
+    if (step.why_not.empty()) {  // the others are listed as held up
+      survey->read_replicas[step.keyspace->keyspace_id()].insert(step.placement->partition());
+    }
+  }
+  for (const Keyspace& keyspace : nodes.state().keyspaces()) {
+    for (const PartitionPlacement& placement : keyspace.partitions()) {
+      for (const ReplicaRef& replica : placement.read_replicas()) {
+        if (nodes.IsSound(replica) && !nodes.IsFilled(replica)) {
+          survey->read_replicas[keyspace.keyspace_id()].insert(placement.partition());
+        }
+      }
+    }
+  }
+}
+
 // Returns whether any replica of `absent` could go to a node that has none of its partition.
 bool HasOtherNodeFor(const ClusterState& state, const NodeConditions& nodes, NodeId absent) {
-  const auto can_leave = [&](const PartitionPlacement& placement) {
+  const auto can_leave = [&](const PartitionPlacement& placement, bool keeps_region) {
     return ReplicaOn(absent, placement.replicas()) != nullptr &&
            std::ranges::any_of(state.nodes(), [&](const internal::v1::NodeRecord& record) {
              const NodeId other(record.node().node_id());
              return !nodes.IsDrained(other) && nodes.ObservationOf(other).IsAvailable() &&
-                    ReplicaOn(other, placement.replicas()) == nullptr;
+                    ReplicaOn(other, placement.replicas()) == nullptr &&
+                    (!keeps_region || nodes.RegionOf(other) == nodes.RegionOf(absent));
            });
   };
-  return can_leave(*PlacementOf(state, kMetaGroup.value())) ||
+  return can_leave(*PlacementOf(state, kMetaGroup.value()), false) ||
          std::ranges::any_of(state.keyspaces(), [&](const Keyspace& keyspace) {
-           return std::ranges::any_of(keyspace.partitions(), can_leave);
+           return std::ranges::any_of(keyspace.partitions(), [&](const PartitionPlacement& each) {
+             return can_leave(each, !keyspace.policy().regions().empty());
+           });
          });
 }
 
@@ -292,6 +316,15 @@ OpenTask TaskOfRestore(const Keyspace& keyspace, const NodeConditions& nodes) {
   return open;
 }
 
+OpenTask TaskOfReadReplicas(const Keyspace& keyspace, uint64_t partitions) {
+  OpenTask open = TaskOfQueue(keyspace, partitions);
+  open.round = 1;
+  open.task.set_unit("partitions");
+  open.task.set_waits_for(
+      "their read replicas are being added, filled or dropped, which needs most of their voters");
+  return open;
+}
+
 OpenTask TaskOfBlocked(const TaskSurvey::Blocked& blocked) {
   OpenTask open{.subject = blocked.group_id};
   open.task.set_kind(kv::v1::TASK_KIND_HELD_UP);
@@ -337,6 +370,7 @@ TaskSurvey SurveyTasks(const ClusterView& view, const NodeObservations& observed
   const DiskCapacities disks(state, observed);
   const std::vector<Replacement> replacements = ReplacementsFor(state, observed, disks);
   SurveyQueued(replacements, nodes, &survey);
+  SurveyReadReplicas(nodes, disks, &survey);
   if (state.settings().balance() && !AnyCanBegin(replacements)) {
     const BalancePlan plan = BalancePlanFor(state, observed, disks);
     survey.balance_moves = plan.moves;
@@ -370,6 +404,10 @@ std::vector<OpenTask> OpenTasks(const ClusterView& view, const NodeObservations&
     if (const auto queued = survey.queued.find(keyspace.keyspace_id());
         queued != survey.queued.end()) {
       tasks.push_back(TaskOfQueue(keyspace, queued->second));
+    }
+    if (const auto open = survey.read_replicas.find(keyspace.keyspace_id());
+        open != survey.read_replicas.end()) {
+      tasks.push_back(TaskOfReadReplicas(keyspace, open->second.size()));
     }
   }
   if (!state.meta_coming().empty()) {

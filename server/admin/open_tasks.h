@@ -40,6 +40,8 @@ struct TaskSurvey {
   std::map<NodeId, Drain> drains{};  // drained and replaced nodes that still have replicas
   // Replicas that can be added or spread better, and wait for other moves to end.
   std::map<uint64_t /*keyspace*/, uint64_t> queued{};
+  // The partitions whose read replicas are yet to be added, filled or dropped.
+  std::map<uint64_t /*keyspace*/, std::set<uint32_t>> read_replicas{};
   // Excludes partitions with a blocked move, because the move's own task reports that.
   std::vector<Blocked> blocked{};
   uint64_t blocked_unlisted = 0;

@@ -2,7 +2,9 @@
 
 #include <algorithm>
 #include <map>
+#include <set>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "common/status_macros.h"
@@ -61,34 +63,90 @@ bool HasMajority(const PartitionPlacement& placement, const NodeConditions& node
 
 bool HasQuorum(const kv::v1::KeyspacePolicy& policy, kv::v1::QuorumSize size,
                const PartitionPlacement& placement, const NodeConditions& nodes) {
-  const size_t stand_ins = IsSloppy(policy) ? nodes.FreeFor(placement.replicas()).size() : 0;
+  const size_t stand_ins =
+      IsSloppy(policy) ? nodes.FreeFor(policy, placement.replicas()).size() : 0;
   const uint32_t owners = OwnersIn(size, policy.replicas());
   return Reaches(placement, nodes,
                  [&](int /*size*/) { return owners - std::min<size_t>(owners, stand_ins); });
 }
 
-void Count(const kv::v1::Keyspace& keyspace, const PartitionPlacement& placement,
-           const NodeConditions& nodes, kv::v1::KeyspaceOutlook* outlook) {
-  const kv::v1::KeyspacePolicy& policy = keyspace.policy();
-  const auto lost = std::ranges::count_if(placement.replicas(), [&nodes](const auto& replica) {
-    return !nodes.ObservationOf(replica).IsAvailable();
-  });
-  const bool any_left = lost < placement.replicas_size();
-  bool writable = HasMajority(placement, nodes);
-  bool readable = writable || (any_left && (policy.read() == kv::v1::READ_MODE_ANY ||
-                                            policy.read() == kv::v1::READ_MODE_SESSION));
-  if (IsQuorum(keyspace)) {
-    readable = HasQuorum(policy, policy.read_quorum(), placement, nodes);
-    writable = HasQuorum(policy, policy.write_quorum(), placement, nodes);
-    if (policy.atomic()) {  // a write reads first, and a read may write back
-      readable = writable = readable && writable;
+// Counts the unavailable replicas in a region, or in all if it is empty.
+uint32_t LostIn(std::string_view region, const PartitionPlacement& placement,
+                const NodeConditions& nodes) {
+  return static_cast<uint32_t>(
+      std::ranges::count_if(placement.replicas(), [&](const auto& replica) {
+        return !nodes.ObservationOf(replica).IsAvailable() &&
+               (region.empty() || nodes.RegionOf(replica) == region);
+      }));
+}
+
+// What one partition would still do.
+struct Service {
+  bool readable = false;
+  bool writable = false;
+  bool may_lose_writes = false;
+};
+
+// Also adds the regions without a majority to `stopped`.
+Service ServiceByRegion(const kv::v1::KeyspacePolicy& policy, const PartitionPlacement& placement,
+                        const NodeConditions& nodes, std::set<std::string>* stopped) {
+  int serving = 0;
+  int losing = 0;
+  for (const kv::v1::RegionCount& region : policy.regions()) {
+    const uint32_t lost = LostIn(region.name(), placement, nodes);
+    losing += 2 * lost > region.replicas() ? 1 : 0;
+    if (2 * lost < region.replicas()) {
+      ++serving;
+    } else {
+      stopped->insert(region.name());
     }
   }
+  const auto serves = [&](kv::v1::QuorumSize size) {
+    return size == kv::v1::QUORUM_SIZE_LOCAL ? serving > 0 : serving == policy.regions_size();
+  };
+  return {.readable = serves(policy.read_quorum()),
+          .writable = serves(policy.write_quorum()),
+          .may_lose_writes = policy.write_quorum() == kv::v1::QUORUM_SIZE_LOCAL
+                                 ? losing > 0
+                                 : losing == policy.regions_size()};
+}
+
+Service ServiceOfOwners(const kv::v1::KeyspacePolicy& policy, const PartitionPlacement& placement,
+                        const NodeConditions& nodes) {
+  Service service{.readable = HasQuorum(policy, policy.read_quorum(), placement, nodes),
+                  .writable = HasQuorum(policy, policy.write_quorum(), placement, nodes),
+                  .may_lose_writes = LostIn("", placement, nodes) >=
+                                     OwnersIn(policy.write_quorum(), policy.replicas())};
+  if (policy.atomic()) {  // a write reads first, and a read may write back
+    service.readable = service.writable = service.readable && service.writable;
+  }
+  return service;
+}
+
+void Count(const kv::v1::Keyspace& keyspace, const PartitionPlacement& placement,
+           const NodeConditions& nodes, std::set<std::string>* stopped,
+           kv::v1::KeyspaceOutlook* outlook) {
+  const kv::v1::KeyspacePolicy& policy = keyspace.policy();
+  const uint32_t lost = LostIn("", placement, nodes);
+  const auto replicas = static_cast<uint32_t>(placement.replicas_size());
+  const bool any_left =
+      lost < replicas ||
+      std::ranges::any_of(
+          placement.read_replicas(), [&nodes](const auto& each) { return nodes.Votes(each); });
+  Service service{.writable = HasMajority(placement, nodes),
+                  .may_lose_writes = 2 * lost > replicas};
+  service.readable = service.writable || (any_left && (policy.read() == kv::v1::READ_MODE_ANY ||
+                                                       policy.read() == kv::v1::READ_MODE_SESSION));
+  if (IsQuorum(keyspace)) {
+    service = HasRegionalQuorums(policy) ? ServiceByRegion(policy, placement, nodes, stopped)
+                                         : ServiceOfOwners(policy, placement, nodes);
+  }
   outlook->set_partitions(outlook->partitions() + 1);
-  outlook->set_readable(outlook->readable() + (readable ? 1 : 0));
-  outlook->set_writable(outlook->writable() + (writable ? 1 : 0));
+  outlook->set_readable(outlook->readable() + (service.readable ? 1 : 0));
+  outlook->set_writable(outlook->writable() + (service.writable ? 1 : 0));
+  outlook->set_may_lose_writes(outlook->may_lose_writes() + (service.may_lose_writes ? 1 : 0));
   outlook->set_without_replica(outlook->without_replica() + (any_left ? 0 : 1));
-  outlook->set_replicas_lost(outlook->replicas_lost() + static_cast<uint32_t>(lost));
+  outlook->set_replicas_lost(outlook->replicas_lost() + lost);
 }
 
 // `obstacle` says why no replica can be rebuilt, or is empty.
@@ -116,13 +174,13 @@ absl::StatusOr<kv::v1::WhatIfResponse> WhatIf(const ClusterState& state, NodeObs
                                               const kv::v1::WhatIfRequest& request) {
   RETURN_IF_ERROR(StopNodes(state, request, &observed));
   kv::v1::WhatIfResponse response;
-  for (const auto& [node, replicas] : ReplicaCounts(state)) {
-    if (!observed[node].IsAvailable()) {
+  const std::map<NodeId, uint64_t> holders = ReplicaCounts(state);
+  for (const internal::v1::NodeRecord& record : state.nodes()) {
+    const NodeId node(record.node().node_id());
+    NodeObservation& seen = observed[node];
+    if (!seen.IsAvailable() && (holders.contains(node) || HoldsReadReplica(state, node))) {
       response.add_lost_nodes(node.value());
     }
-  }
-  for (const internal::v1::NodeRecord& record : state.nodes()) {
-    NodeObservation& seen = observed[NodeId(record.node().node_id())];
     seen.gone = !seen.alive;
     seen.replaced = !seen.IsAvailable() && !record.node().drained();
   }
@@ -135,9 +193,11 @@ absl::StatusOr<kv::v1::WhatIfResponse> WhatIf(const ClusterState& state, NodeObs
     kv::v1::KeyspaceOutlook* const outlook = outlooks[&keyspace] =
         IsHidden(keyspace) ? &unlisted : response.add_keyspaces();
     outlook->set_keyspace(keyspace.name());
+    std::set<std::string> stopped;
     for (const PartitionPlacement& placement : keyspace.partitions()) {
-      Count(keyspace, placement, nodes, outlook);
+      Count(keyspace, placement, nodes, &stopped, outlook);
     }
+    outlook->mutable_stopped_regions()->Assign(stopped.begin(), stopped.end());
   }
   const std::vector<Replacement> replacements = ReplacementsFor(state, observed);
   std::string obstacle;

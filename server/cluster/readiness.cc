@@ -10,15 +10,19 @@
 #include "server/cluster/meta_client.h"
 #include "server/cluster/peers/peer_routes.h"
 #include "server/cluster/state/replica_specs.h"
+#include "server/cluster/state/state_lookup.h"
 
 namespace quorate {
 namespace {
 
-// No client waits for such a group, so it must not keep a node out of service.
-bool IsOfHiddenKeyspace(const ClusterView* view, GroupId group) {
-  const kv::v1::Keyspace* const keyspace =
-      view == nullptr ? nullptr : view->group(group.value()).keyspace;
-  return keyspace != nullptr && IsHidden(*keyspace);
+// No client waits for a hidden keyspace. A read replica's leader is in another region, and it never
+// campaigns, so it does not notice when it has none.
+bool SaysNothingOfService(const ClusterView* view, GroupId group) {
+  const ClusterView::Group place =
+      view == nullptr ? ClusterView::Group() : view->group(group.value());
+  return place.keyspace != nullptr &&
+         (IsHidden(*place.keyspace) ||
+          ReplicaOn(view->self(), place.placement->read_replicas()) != nullptr);
 }
 
 // Returns whether the node is in contact with no other, although its region has more.
@@ -28,12 +32,9 @@ bool IsCutFromItsRegion(const ClusterView* view, const PeerRoutes* routes) {
       !(routes->IsIsolated() || routes->IsUnheard(view->self()))) {
     return false;
   }
-  const auto region = [](const kv::v1::Node& node) {
-    return node.zone().substr(0, node.zone().find('/'));
-  };
   return std::ranges::any_of(view->state().nodes(), [&](const internal::v1::NodeRecord& other) {
     return other.node().node_id() != own->node().node_id() && !other.node().drained() &&
-           region(other.node()) == region(own->node());
+           RegionOfZone(other.node().zone()) == RegionOfZone(own->node().zone());
   });
 }
 
@@ -99,7 +100,7 @@ std::optional<NodeReadiness::Cause> Readiness::WaitingFor(const ClusterView& vie
   for (const ReplicaSpec& spec : specs) {
     const auto found = leaders.find(spec.group);
     const bool lacks_leader = found == leaders.end() || found->second.IsZero();
-    leaderless += lacks_leader && !IsOfHiddenKeyspace(&view, spec.group) ? 1 : 0;
+    leaderless += lacks_leader && !SaysNothingOfService(&view, spec.group) ? 1 : 0;
   }
   if (leaderless == 0) {
     const MutexLock lock(&mutex_);
@@ -121,7 +122,7 @@ std::optional<NodeReadiness::Cause> Readiness::LostContact() const {
     size_t sound = 0;
     size_t leaderless = 0;
     for (const ReplicaStats& replica : parts_.host->Stats().replicas) {
-      if (!replica.quarantined && !IsOfHiddenKeyspace(view.get(), replica.group)) {
+      if (!replica.quarantined && !SaysNothingOfService(view.get(), replica.group)) {
         ++sound;
         leaderless += replica.leader_node.IsZero() ? 1 : 0;
       }

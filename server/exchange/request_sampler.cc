@@ -60,6 +60,12 @@ uint64_t RequestSampler::Open(const ClusterView& view, uint64_t group, RequestSa
     open.awaited[NodeId(replica.node_id())] =
         IsQuorum(*place.keyspace) ? GroupOfOwner(ReplicaId(replica.incarnation())).value() : group;
   }
+  for (const kv::v1::ReplicaRef& replica : place.placement->read_replicas()) {
+    ReplicaSample& added = open.ReplicaOn(NodeId(replica.node_id()));
+    added.clear_extra();
+    added.set_read_replica(true);
+    open.awaited[NodeId(replica.node_id())] = group;
+  }
   uint64_t id = 0;
   {
     const MutexLock lock(&mutex_);
@@ -86,7 +92,8 @@ void RequestSampler::Visit(uint64_t id, auto visit) {
 
 // ---- Writes.
 
-uint64_t RequestSampler::DrawWrite(std::string_view keyspace, uint64_t group) {
+uint64_t RequestSampler::DrawWrite(std::string_view keyspace, uint64_t group,
+                                   const std::string& region) {
   const MonotonicTime now = parts_.clock->Now();
   const double weight = writes_.Draw(keyspace, now);
   if (weight == 0) {
@@ -94,6 +101,7 @@ uint64_t RequestSampler::DrawWrite(std::string_view keyspace, uint64_t group) {
   }
   RequestSample sample;
   sample.set_write(true);
+  sample.set_region(region);
   sample.set_weight(weight);
   return Open(*parts_.view->Get(), group, std::move(sample), now);
 }
@@ -168,8 +176,10 @@ uint64_t RequestSampler::DrawRead(const kv::v1::GetRequest& request, MonotonicTi
   sample.set_routed(request.header().placement_epoch() != 0);
   sample.set_leader(parts_.host->LeaderOf(GroupId(placement.group_id())).value());
   const uint64_t id = Open(*view, placement.group_id(), std::move(sample), now);
-  for (int i = 0; id != 0 && i < placement.replicas_size(); ++i) {
-    Ask(NodeId(placement.replicas(i).node_id()), {}, {id});
+  for (const auto* const replicas : {&placement.replicas(), &placement.read_replicas()}) {
+    for (int i = 0; id != 0 && i < replicas->size(); ++i) {
+      Ask(NodeId(replicas->Get(i).node_id()), {}, {id});
+    }
   }
   return id;
 }
@@ -181,6 +191,7 @@ void RequestSampler::EndRead(uint64_t id, const kv::v1::ConsistencyReceipt* rece
     }
     open.answered = now;
     open.next_poll = MonotonicTime::max();
+    open.sample.set_region(receipt->region());
     open.sample.set_latency_us(open.MicrosAt(now));
     open.sample.set_sees_all(receipt->linearizable() ||
                              (receipt->has_age_max_ms() && receipt->age_max_ms() == 0));

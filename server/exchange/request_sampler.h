@@ -52,7 +52,8 @@ class RequestSampler {
                  Callback<WriteAnswer>* done);
 
   // May draw a write to a quorum partition. Returns the id for OwnerRequest.sample, or 0.
-  [[nodiscard]] uint64_t DrawWrite(std::string_view keyspace, uint64_t group);
+  [[nodiscard]] uint64_t DrawWrite(std::string_view keyspace, uint64_t group,
+                                   const std::string& region = "");
   // Call it before a request with such an id is sent. It makes `done` report here.
   void OnSend(NodeId node, const internal::v1::OwnerRequest& request,
               Callback<internal::v1::OwnerAnswer>* done);

@@ -6,6 +6,7 @@
 
 #include "common/tls/token.h"
 #include "internal/v1/caller.pb.h"
+#include "proto/regions.h"
 
 namespace quorate {
 
@@ -16,6 +17,7 @@ std::shared_ptr<const internal::v1::Caller> CallerOf(Credentials credentials) {
   caller->set_address(std::move(credentials.address));
   caller->set_plaintext(!credentials.has_tls);
   caller->set_certificate_name(credentials.certificate_name.substr(0, kNameBytesMax));
+  caller->set_region(std::string(IsRegionWord(credentials.region) ? credentials.region : ""));
   caller->set_has_token(credentials.authorization.has_value());
   const std::string_view header = credentials.authorization.value_or("");
   if (header.size() > kScheme.size() &&

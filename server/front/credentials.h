@@ -16,6 +16,7 @@ struct Credentials {
   bool has_tls = false;
   std::string certificate_name{};                   // empty without a certificate
   std::optional<std::string_view> authorization{};  // the Authorization header
+  std::string_view region{};                        // Caller.region
 };
 
 // The Caller keeps only a token's hash and user name, never the token.

@@ -63,7 +63,11 @@ void ConsistencyChecker::RefreshGroups(const ClusterView& view) {
         group.due = parts_.clock->Now() +
                     options_.interval * (100 + placement.group_id() * 7919 % 900) / 1000;
       }
-      group.replicas = static_cast<size_t>(placement.replicas_size());
+      group.read_replicas.clear();
+      for (const kv::v1::ReplicaRef& replica : placement.read_replicas()) {
+        group.read_replicas.insert(replica.incarnation());
+      }
+      group.replicas = static_cast<size_t>(placement.replicas_size()) + group.read_replicas.size();
     }
   }
 }
@@ -148,12 +152,15 @@ void ConsistencyChecker::OnReport(const internal::v1::CheckReport& report) {
 
 std::vector<uint64_t> ConsistencyChecker::DifferingIn(const Group& group) {
   std::map<std::pair<uint64_t, uint64_t>, size_t> votes;
+  size_t voters = 0;
   for (const auto& [replica, sum] : group.sums) {
-    ++votes[sum];
+    const size_t vote = group.read_replicas.contains(replica) ? 0 : 1;
+    votes[sum] += vote;
+    voters += vote;
   }
   std::vector<uint64_t> differing;
   for (const auto& [replica, sum] : group.sums) {
-    if (votes.size() > 1 && votes[sum] * 2 <= group.sums.size()) {
+    if (votes.size() > 1 && voters > 0 && votes[sum] * 2 <= voters) {
       differing.push_back(replica);
     }
   }
@@ -173,9 +180,12 @@ std::vector<ConsistencyChecker::Differing> ConsistencyChecker::ListDiffering() c
     if (placed.placement == nullptr) {
       continue;
     }
-    for (const kv::v1::ReplicaRef& replica : placed.placement->replicas()) {
-      if (std::find(replicas.begin(), replicas.end(), replica.incarnation()) != replicas.end()) {
-        all.push_back({.group = id, .node = NodeId(replica.node_id()), .index = group.index});
+    for (const auto* const list :
+         {&placed.placement->replicas(), &placed.placement->read_replicas()}) {
+      for (const kv::v1::ReplicaRef& replica : *list) {
+        if (std::find(replicas.begin(), replicas.end(), replica.incarnation()) != replicas.end()) {
+          all.push_back({.group = id, .node = NodeId(replica.node_id()), .index = group.index});
+        }
       }
     }
   }

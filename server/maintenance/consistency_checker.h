@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <set>
 #include <utility>
 #include <vector>
 
@@ -66,7 +67,8 @@ class ConsistencyChecker : public EnvelopeReceiver, public ReplicaListener {
   struct Group {
     MonotonicTime due{};
     size_t replicas = 0;
-    uint64_t index = 0;  // the log index of the newest reported check
+    std::set<uint64_t> read_replicas{};  // they are compared, but have no say in what is right
+    uint64_t index = 0;                  // the log index of the newest reported check
     std::map<uint64_t /*replica*/, std::pair<uint64_t /*checksum*/, uint64_t /*records*/>> sums{};
   };
 

@@ -171,8 +171,8 @@ Coroutine<> HintedHandoff::Deliver(kv::v1::ScanEntry entry, bool deleted) {
     RecordOutcome(entry, 0, /*obsolete=*/gone);
     co_return absl::OkStatus();
   }
-  QuorumPartition partition = QuorumPartitionIn(*pass_.view, *group.keyspace, *group.placement,
-                                                kv::v1::QUORUM_SIZE_UNSPECIFIED);
+  QuorumPartition partition =
+      QuorumPartitionIn(*pass_.view, *group.keyspace, *group.placement, {kv::v1::QUORUM_SIZE_ALL});
   // Use no stand-ins: they would store another hint.
   partition.sloppy = false;
   const bool reaches_all = SelectRecipients(entry, &partition.owners);

@@ -133,10 +133,7 @@ std::unique_ptr<OwnerStream::Transfer> OwnerStream::PlanTransfer(
     }
   }
   if (!WasCancelled(placement)) {
-    const FormerOwnersNeeded needed =
-        FormerOwnersNeededBy(keyspace, placement, transfer->sources.size());
-    transfer->to_read = needed.to_read;
-    transfer->to_refuse = needed.to_refuse;
+    transfer->needed = FormerOwnersNeededBy(view.state(), keyspace, placement);
     if (const kv::v1::ReplicaRef* leaving = LeavingBufferedOwner(keyspace, placement)) {
       const internal::v1::NodeRecord* node = view.node(NodeId(leaving->node_id()));
       const bool given_up = node == nullptr || node->node().drained() || placement.pinned();
@@ -153,13 +150,20 @@ std::unique_ptr<OwnerStream::Transfer> OwnerStream::PlanTransfer(
   return transfer;
 }
 
+bool OwnerStream::IsMet(const FormerOwnersNeeded& needed, const Transfer& transfer) {
+  size_t read = 0;
+  size_t refusing = 0;
+  for (const uint64_t owner : needed.among) {
+    read += transfer.read.count(owner);
+    refusing += transfer.fenced.contains(owner) || transfer.quarantined.contains(owner) ? 1 : 0;
+  }
+  return read >= needed.to_read && refusing >= needed.to_refuse;
+}
+
 bool OwnerStream::IsComplete(const Transfer& transfer) {
-  const auto only_quarantined =
-      std::count_if(transfer.quarantined.begin(), transfer.quarantined.end(),
-                    [&transfer](uint64_t owner) { return !transfer.fenced.contains(owner); });
-  return transfer.read.size() >= transfer.to_read &&
-         (transfer.must_read == 0 || transfer.read.contains(transfer.must_read)) &&
-         transfer.fenced.size() + static_cast<size_t>(only_quarantined) >= transfer.to_refuse;
+  return (transfer.must_read == 0 || transfer.read.contains(transfer.must_read)) &&
+         std::ranges::all_of(transfer.needed,
+                             [&](const auto& each) { return IsMet(each, transfer); });
 }
 
 OwnerStream::Source* OwnerStream::NextSource(Transfer& transfer) const {
@@ -171,9 +175,16 @@ OwnerStream::Source* OwnerStream::NextSource(Transfer& transfer) const {
         source.goes_first ? Duration::zero() : parts_.owners->round_trips().To(source.node);
     return std::pair(keeps_failing ? Duration::max() : distance, source.last_attempt);
   };
+  const auto helps = [&transfer](const Source& source) {
+    return source.owner == transfer.must_read ||
+           std::ranges::any_of(transfer.needed, [&](const FormerOwnersNeeded& needed) {
+             return needed.among.contains(source.owner) && !IsMet(needed, transfer);
+           });
+  };
   Source* best = nullptr;
   for (Source& source : transfer.sources) {
-    if (!transfer.read.contains(source.owner) && !transfer.quarantined.contains(source.owner) &&
+    if (helps(source) && !transfer.read.contains(source.owner) &&
+        !transfer.quarantined.contains(source.owner) &&
         (best == nullptr || rank(source) < rank(*best))) {
       best = &source;
     }

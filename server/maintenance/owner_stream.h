@@ -12,6 +12,7 @@
 
 #include "common/byte_rate.h"
 #include "server/cluster/state/cluster_view.h"
+#include "server/cluster/state/former_owners.h"
 #include "server/exchange/page_exchange.h"
 #include "server/quorum/owner_client.h"
 #include "server/replication/replica_host.h"
@@ -81,12 +82,11 @@ class OwnerStream : public ViewListener {
     ReplicaId self{};
     std::vector<ReplicaId> coming{};
     std::vector<Source> sources{};
-    size_t to_read = 0;           // how many sources must be read; may be 0
-    size_t to_refuse = 0;         // how many must be fenced, including those read
-    uint64_t must_read = 0;       // a source that must be among those read, or 0
-    bool siblings = false;        // QuorumPartition::siblings
-    std::set<uint64_t> fenced{};  // sources that durably reject the old placement
-    std::set<uint64_t> read{};    // sources that were read to the end
+    std::vector<FormerOwnersNeeded> needed{};  // empty if the move was cancelled
+    uint64_t must_read = 0;                    // a source that must be among those read, or 0
+    bool siblings = false;                     // QuorumPartition::siblings
+    std::set<uint64_t> fenced{};               // sources that durably reject the old placement
+    std::set<uint64_t> read{};                 // sources that were read to the end
     std::set<uint64_t> quarantined{};
     CoroutineScope scope;
   };
@@ -96,7 +96,8 @@ class OwnerStream : public ViewListener {
       const ClusterView& view, const kv::v1::Keyspace& keyspace,
       const kv::v1::PartitionPlacement& placement) const;
   [[nodiscard]] static bool IsComplete(const Transfer& transfer);
-  // Returns null if all sources are read or quarantined.
+  [[nodiscard]] static bool IsMet(const FormerOwnersNeeded& needed, const Transfer& transfer);
+  // Returns null if all sources that could help are read or quarantined.
   [[nodiscard]] Source* NextSource(Transfer& transfer) const;
   // Runs until a new view cancels it.
   Coroutine<> Run(Transfer* transfer);

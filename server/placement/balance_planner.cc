@@ -66,7 +66,7 @@ class BalancePlanner {
       }
       with_leaders_.push_back(&keyspace);
       for (const PartitionOwners& owners : keyspace.partitions) {
-        if (const auto leader = nodes_.IndexOf(owners.front())) {
+        if (const auto leader = LeaderOf(owners)) {
           ++leads_[*leader];
         }
       }
@@ -82,6 +82,11 @@ class BalancePlanner {
                              .most = bounds.most,
                              .leader_share = leader_bounds_[node].leader_share});
     }
+  }
+
+  // A region may have no replica of a partition yet.
+  [[nodiscard]] std::optional<NodeIndex> LeaderOf(const PartitionOwners& owners) const {
+    return owners.empty() ? std::nullopt : nodes_.IndexOf(owners.front());
   }
 
   // Returns the index of a node that holds a replica of a partition that is not fixed.
@@ -128,10 +133,7 @@ class BalancePlanner {
 
   void Move(PlacedKeyspace* keyspace, uint32_t partition, NodeIndex from, NodeIndex to,
             bool helps_now) {
-    const ReplicaMove move{.keyspace_id = keyspace->keyspace_id,
-                           .partition = partition,
-                           .from = nodes_.IdOf(from),
-                           .to = nodes_.IdOf(to)};
+    const ReplicaMove move = keyspace->MoveOf(partition, nodes_.IdOf(from), nodes_.IdOf(to));
     if (keyspace->moving.insert(partition).second && helps_now) {
       plan_.ready.push_back(move);
     }
@@ -153,7 +155,7 @@ class BalancePlanner {
                 (largest == nullptr ? kEmptyReplicaBytes : largest->BytesOf(chosen))) {
           continue;
         }
-        std::vector<NodeIndex> possible = AllNodes();
+        std::vector<NodeIndex> possible = NodesOf(keyspace);
         std::erase_if(possible,
                       [&](NodeIndex to) { return !CanMove(keyspace, partition, from, to); });
         if (!possible.empty()) {
@@ -169,10 +171,12 @@ class BalancePlanner {
     }
   }
 
-  [[nodiscard]] std::vector<NodeIndex> AllNodes() const {
-    std::vector<NodeIndex> all(nodes_.size());
-    for (NodeIndex node = 0; node < all.size(); ++node) {
-      all[node] = node;
+  [[nodiscard]] std::vector<NodeIndex> NodesOf(const PlacedKeyspace& keyspace) const {
+    std::vector<NodeIndex> all;
+    for (NodeIndex node = 0; node < nodes_.size(); ++node) {
+      if (nodes_.nodes()[node].IsIn(keyspace.region)) {
+        all.push_back(node);
+      }
     }
     return all;
   }
@@ -185,8 +189,8 @@ class BalancePlanner {
   // Returns the nodes whose replica would serve the goal better on `to`, the best first. `offers`
   // is empty until they are needed.
   [[nodiscard]] std::vector<NodeIndex> GiversFor(NodeIndex to, Goal goal,
+                                                 std::vector<NodeIndex> givers,
                                                  const std::vector<Offer>& offers) const {
-    std::vector<NodeIndex> givers = AllNodes();
     std::erase_if(givers, [&](NodeIndex from) {
       return from == to || (!offers.empty() && offers[from].empty()) ||
              !(goal == Goal::kAll ? loads_.Helps(from, to) : loads_.OfMove(from, to)[0] < 0);
@@ -219,10 +223,10 @@ class BalancePlanner {
     loads_now_.BeginKeyspace(own);
     std::vector<Offer> offers;
     std::set<std::pair<NodeIndex, NodeIndex>> impossible;
-    for (std::vector<NodeIndex> takers = AllNodes();
-         !takers.empty() && plan_.moves < kBalanceMovesMax;) {
+    const std::vector<NodeIndex> all = NodesOf(*keyspace);
+    for (std::vector<NodeIndex> takers = all; !takers.empty() && plan_.moves < kBalanceMovesMax;) {
       const auto to = BestTaker(&takers);
-      const std::vector<NodeIndex> givers = GiversFor(*to, goal, offers);
+      const std::vector<NodeIndex> givers = GiversFor(*to, goal, all, offers);
       if (givers.empty()) {
         return;  // then the other takers have none either
       }
@@ -263,7 +267,7 @@ class BalancePlanner {
     std::vector<std::vector<NodeIndex>> candidates;
     for (uint32_t partition = 0; partition < keyspace.partitions.size(); ++partition) {
       const PartitionOwners& owners = keyspace.partitions[partition];
-      const auto leader = nodes_.IndexOf(owners.front());
+      const auto leader = LeaderOf(owners);
       if (!leader) {
         continue;
       }
@@ -310,7 +314,7 @@ BalancePlan PlanBalance(std::vector<FleetNode> nodes, std::vector<PlacedKeyspace
     return {};
   }
   std::ranges::sort(nodes, {}, [](const FleetNode& each) { return each.node.node_id; });
-  std::ranges::sort(keyspaces, {}, &PlacedKeyspace::keyspace_id);
+  std::ranges::sort(keyspaces, {}, PlanOrder);
   return BalancePlanner(std::move(nodes), std::move(keyspaces)).Plan();
 }
 

@@ -3,6 +3,8 @@
 
 #include <cstdint>
 #include <map>
+#include <string>
+#include <tuple>
 #include <vector>
 
 #include "server/placement/node_list.h"
@@ -22,11 +24,18 @@ class LoadCounter {
   [[nodiscard]] HeldReplicas Of(const std::vector<const PlacedKeyspace*>& keyspaces);
 
  private:
+  using CountsByRegion = std::map<std::string, PartitionCounts>;
+
+  [[nodiscard]] std::vector<LoadBounds> BoundsOf(const CountsByRegion& counts) const;
+
   const NodeList& nodes_;
-  std::map<PartitionCounts, std::vector<LoadBounds>> bounds_;  // many keyspaces are alike
+  std::map<CountsByRegion, std::vector<LoadBounds>> bounds_;  // many keyspaces are alike
 };
 
-// Returns pointers to the keyspaces in the order of their ids, which makes plans reproducible.
+[[nodiscard]] inline auto PlanOrder(const PlacedKeyspace& keyspace) {
+  return std::tie(keyspace.keyspace_id, keyspace.of_read_replicas, keyspace.region);
+}
+// Returns pointers to the keyspaces in the order of PlanOrder, which makes plans reproducible.
 [[nodiscard]] std::vector<const PlacedKeyspace*> SortedById(
     const std::vector<PlacedKeyspace>& keyspaces);
 

@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <string>
+#include <string_view>
 
 #include "raft/types.h"
 
@@ -15,6 +16,11 @@ struct PlacementNode {
   std::string zone{};
   // Share of the data relative to other nodes; 0 counts as 1.
   uint32_t weight = 1;
+
+  // The region is the zone's first level. Every node is in the empty one.
+  [[nodiscard]] bool IsIn(std::string_view region) const {
+    return region.empty() || std::string_view(zone).substr(0, zone.find('/')) == region;
+  }
 };
 
 // A node's position in the NodeList of one planner call.

@@ -47,7 +47,18 @@ struct KeyspacePlan {
     const std::vector<PlacementNode>& nodes, const std::vector<PartitionOwners>& existing,
     const KeyspaceToPlace& keyspace, const std::set<NodeId>& full = {});
 
-// A keyspace's current placement.
+// A replica to create on node `to`.
+struct ReplicaMove {
+  uint64_t keyspace_id = 0;
+  uint32_t partition = 0;
+  NodeId from{};  // the node that it replaces, alive or not; zero if a replica was missing
+  NodeId to{};    // zero if a replica is only dropped
+  bool of_read_replica = false;
+  friend bool operator==(const ReplicaMove&, const ReplicaMove&) = default;
+};
+
+// The current placement of a keyspace. If it names regions, each is placed as a keyspace of its
+// own, which has the same id and only the replicas in that region.
 struct PlacedKeyspace {
   uint64_t keyspace_id = 0;
   uint32_t replicas = 0;                    // the wanted count for each partition
@@ -59,19 +70,15 @@ struct PlacedKeyspace {
   std::set<uint32_t> fixed{};   // the partitions that balancing must leave alone
   std::set<uint32_t> moving{};  // the other partitions with an unfinished move
   bool has_leaders = true;
+  std::string region{};  // only its nodes may take replicas; empty: all may
+  bool of_read_replicas = false;
 
   [[nodiscard]] int64_t BytesOf(uint32_t partition) const {
     return bytes.empty() ? 0 : bytes[partition];
   }
-};
-
-// A replica to create on node `to`.
-struct ReplicaMove {
-  uint64_t keyspace_id = 0;
-  uint32_t partition = 0;
-  NodeId from{};  // the node that it replaces, alive or not; zero if a replica was missing
-  NodeId to{};    // zero if a replica is only dropped
-  friend bool operator==(const ReplicaMove&, const ReplicaMove&) = default;
+  [[nodiscard]] ReplicaMove MoveOf(uint32_t partition, NodeId from, NodeId to) const {
+    return {keyspace_id, partition, from, to, of_read_replicas};
+  }
 };
 
 }  // namespace quorate

@@ -3,7 +3,9 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <map>
 #include <optional>
+#include <string>
 #include <utility>
 
 #include "server/placement/eligible_nodes.h"
@@ -33,10 +35,11 @@ std::vector<PlacementNode> Staying(const std::vector<FleetNode>& nodes) {
 }
 
 // Which of them may get replicas.
-std::vector<bool> Taking(const std::vector<FleetNode>& nodes, const NodeList& staying) {
+std::vector<bool> Taking(const std::vector<FleetNode>& nodes, const NodeList& staying,
+                         const std::string& region) {
   std::vector<bool> takes(staying.size());
   for (const FleetNode& each : nodes) {
-    if (each.use == NodeUse::kTakes) {
+    if (each.use == NodeUse::kTakes && each.node.IsIn(region)) {
       takes[*staying.IndexOf(each.node.node_id)] = true;
     }
   }
@@ -64,16 +67,24 @@ struct OpenPartition {
   std::vector<NodeId> surplus{};  // the replicas to drop; then none is placed
 };
 
+// The nodes that may take the replicas of one region, or of keyspaces that name none.
+struct Candidates {
+  Candidates(const std::vector<FleetNode>& fleet, const NodeList& staying, const ZoneTree& tree,
+             const std::string& region)
+      : takes(Taking(fleet, staying, region)),
+        eligible(takes, CapacitiesOf(fleet, staying)),
+        spread(staying.nodes(), tree, takes, &eligible) {}
+
+  const std::vector<bool> takes;
+  EligibleNodesBySize eligible;
+  SpreadCheck spread;
+};
+
 class ReplacementPlanner {
  public:
   ReplacementPlanner(const std::vector<FleetNode>& nodes,
                      const std::vector<const PlacedKeyspace*>& keyspaces)
-      : nodes_(Staying(nodes)),
-        takes_(Taking(nodes, nodes_)),
-        eligible_(takes_, CapacitiesOf(nodes, nodes_)),
-        tree_(nodes_.nodes()),
-        keyspaces_(keyspaces),
-        spread_(nodes_.nodes(), tree_, takes_, &eligible_) {}
+      : fleet_(nodes), nodes_(Staying(nodes)), tree_(nodes_.nodes()), keyspaces_(keyspaces) {}
 
   ReplacementPlan Plan() {
     for (const PlacedKeyspace* keyspace : keyspaces_) {
@@ -85,10 +96,16 @@ class ReplacementPlanner {
   }
 
  private:
+  Candidates& CandidatesFor(const PlacedKeyspace& keyspace) {
+    return candidates_.try_emplace(keyspace.region, fleet_, nodes_, tree_, keyspace.region)
+        .first->second;
+  }
+
   // The result includes partitions whose spread a move would improve; their `from` is still empty.
   std::vector<OpenPartition> FindOpen(const PlacedKeyspace& keyspace) {
     std::vector<OpenPartition> open;
     std::vector<NodeIndex> staying;
+    SpreadCheck& spread = CandidatesFor(keyspace).spread;
     for (uint32_t i = 0; i < keyspace.partitions.size(); ++i) {
       const PartitionOwners& owners = keyspace.partitions[i];
       staying.clear();
@@ -106,7 +123,7 @@ class ReplacementPlanner {
         at.from.resize(keyspace.replicas - owners.size());
         std::copy_if(owners.begin(), owners.end(), std::back_inserter(at.from),
                      [this](NodeId owner) { return !nodes_.IndexOf(owner).has_value(); });
-      } else if (spread_.CanBeBetter(staying, keyspace.BytesOf(i))) {
+      } else if (!staying.empty() && spread.CanBeBetter(staying, keyspace.BytesOf(i))) {
         open.push_back({.partition = i, .staying = staying});
       }
     }
@@ -118,20 +135,21 @@ class ReplacementPlanner {
       loads_.emplace(counter_.Of(keyspaces_));
     }
     loads_->BeginKeyspace(counter_.Of({&keyspace}));
-    ReplicaPlacer placer(tree_, takes_, &*loads_, &work_left_);
+    Candidates& candidates = CandidatesFor(keyspace);
+    ReplicaPlacer placer(tree_, candidates.takes, &*loads_, &work_left_);
     for (OpenPartition& at : open) {
       const int64_t bytes = keyspace.BytesOf(at.partition);
       if (keyspace.partitions[at.partition].size() > keyspace.replicas) {
         at.surplus = DropSurplus(keyspace, at.partition);
       } else if (at.from.empty()) {
-        if (const auto moved = spread_.ToExchange(at.staying, bytes, &*loads_)) {
+        if (const auto moved = candidates.spread.ToExchange(at.staying, bytes, &*loads_)) {
           at.from.push_back(nodes_.IdOf(*moved));
           std::erase(at.staying, *moved);
           loads_->Remove(*moved);
         }
       }
       placer.Complete(at.staying, at.from.size(),
-                      eligible_.Of(bytes, keyspace.in_need.contains(at.partition)),
+                      candidates.eligible.Of(bytes, keyspace.in_need.contains(at.partition)),
                       [] { return 0; });
     }
     placer.Balance();
@@ -174,58 +192,67 @@ class ReplacementPlanner {
 
   void AddToPlan(const PlacedKeyspace& keyspace, const OpenPartition& open,
                  const CompletedPartition& completed) {
-    for (const NodeId from : open.surplus) {
+    const auto add = [&](NodeId from, NodeId to, MoveReason reason) {
       plan_.replacements.push_back(
-          {.move = {.keyspace_id = keyspace.keyspace_id, .partition = open.partition, .from = from},
-           .reason = MoveReason::kSurplus});
+          {.move = keyspace.MoveOf(open.partition, from, to), .reason = reason});
+    };
+    for (const NodeId from : open.surplus) {
+      add(from, NodeId(), MoveReason::kSurplus);
     }
     const size_t placed = completed.owners.size() - completed.staying;
     for (size_t i = 0; i < placed; ++i) {
       const NodeId from = open.from[i];
       const MoveReason lost = from.IsZero() ? MoveReason::kLacks : MoveReason::kLeaves;
-      plan_.replacements.push_back(
-          {.move = {.keyspace_id = keyspace.keyspace_id,
-                    .partition = open.partition,
-                    .from = from,
-                    .to = nodes_.IdOf(completed.owners[completed.staying + i])},
-           .reason = nodes_.IndexOf(from).has_value() ? MoveReason::kSpread : lost});
+      add(from, nodes_.IdOf(completed.owners[completed.staying + i]),
+          nodes_.IndexOf(from).has_value() ? MoveReason::kSpread : lost);
     }
     if (placed < open.from.size()) {
       plan_.unplaced.push_back({.keyspace_id = keyspace.keyspace_id,
                                 .partition = open.partition,
-                                .why = WhyUnplaced(completed)});
+                                .why = WhyUnplaced(keyspace, completed),
+                                .region = keyspace.region,
+                                .of_read_replica = keyspace.of_read_replicas});
     }
   }
 
-  [[nodiscard]] std::string WhyUnplaced(const CompletedPartition& completed) const {
+  [[nodiscard]] std::string WhyUnplaced(const PlacedKeyspace& keyspace,
+                                        const CompletedPartition& completed) {
+    const std::vector<bool>& takes = CandidatesFor(keyspace).takes;
     const std::vector<NodeIndex>& owners = completed.owners;
+    const std::string where = keyspace.region.empty() ? "" : " in region " + keyspace.region;
+    const char* const what = keyspace.of_read_replicas ? "a read replica" : "a replica";
     // Any other node that accepts replicas must have lacked the disk space.
     size_t full = 0;
     NodeId first;
-    for (NodeIndex node = 0; node < takes_.size(); ++node) {
-      if (takes_[node] && std::find(owners.begin(), owners.end(), node) == owners.end()) {
+    for (NodeIndex node = 0; node < takes.size(); ++node) {
+      if (takes[node] && std::find(owners.begin(), owners.end(), node) == owners.end()) {
         first = full++ == 0 ? nodes_.IdOf(node) : first;
       }
     }
     if (full > 0) {
       return fmt::format(
-          "no node has room for a replica of it: the disk of node {}{} would be more than {} % "
+          "no node{} has room for {} of it: the disk of node {}{} would be more than {} % "
           "full. Make room there, or start another node",
-          first.value(), full == 1 ? "" : fmt::format(" and of {} more", full - 1),
+          where, what, first.value(), full == 1 ? "" : fmt::format(" and of {} more", full - 1),
           kDiskPercentMax);
+    }
+    if (!keyspace.region.empty()) {
+      return fmt::format(
+          "no other node{} can take {} of it. Start a node there, bring back one that is down, or "
+          "change the keyspace's regions",
+          where, what);
     }
     return fmt::format(
         "it is placed on {} nodes, and no other node is available: of {} remaining nodes, "
         "{} can take replicas. Start another node, or bring back one that is down",
-        owners.size(), nodes_.size(), std::count(takes_.begin(), takes_.end(), true));
+        owners.size(), nodes_.size(), std::count(takes.begin(), takes.end(), true));
   }
 
+  const std::vector<FleetNode>& fleet_;
   const NodeList nodes_;  // the nodes that stay; replicas on others must move
-  const std::vector<bool> takes_;
-  EligibleNodesBySize eligible_;
   const ZoneTree tree_;
   const std::vector<const PlacedKeyspace*>& keyspaces_;
-  SpreadCheck spread_;
+  std::map<std::string /*region*/, Candidates> candidates_;
   std::optional<NodeLoads> loads_;  // counted only once something is to be placed
   LoadCounter counter_{nodes_};
   uint64_t work_left_ = kReplacementWorkMax;

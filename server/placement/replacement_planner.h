@@ -42,11 +42,13 @@ struct PlannedReplacement {
 struct Unplaced {
   uint64_t keyspace_id = 0;
   uint32_t partition = 0;
-  std::string why{};  // the explanation for the operator
+  std::string why{};     // the explanation for the operator
+  std::string region{};  // as in PlacedKeyspace
+  bool of_read_replica = false;
 };
 
 struct ReplacementPlan {
-  std::vector<PlannedReplacement> replacements;  // sorted by keyspace and partition
+  std::vector<PlannedReplacement> replacements;  // sorted by keyspace, region and partition
   std::vector<Unplaced> unplaced;
 };
 

@@ -56,6 +56,7 @@ class ReadOperation : public std::enable_shared_from_this<ReadOperation> {
         context_, partition_,
         {.request = ReadOf(found_.key, /*version_only=*/false),
          .needed = needed,
+         .ask_all = partition_.in_each_region,
          .deadline = deadline_,
          .enough =
              [needed](const OwnerReplies& replies) { return CountAnswers(replies) >= needed; }},
@@ -74,7 +75,7 @@ class ReadOperation : public std::enable_shared_from_this<ReadOperation> {
       }
       return;
     }
-    answer_.served_by = NodesWith(replies, Version());
+    answer_.served_by = NodesWith(replies, Version(), partition_.region);
     if (partition_.siblings) {
       if (absl::Status status = Unite(replies); !status.ok()) {
         done_(std::move(status));
@@ -349,7 +350,8 @@ class WriteOperation : public std::enable_shared_from_this<WriteOperation> {
       Send(Newest(replies)->version.stamp());
       return;
     }
-    answer_.stored_by = NodesWith(replies, answer_.version);
+    SendToOtherRegions(*context_, partition_, value_, answer_.version);
+    answer_.stored_by = NodesWith(replies, answer_.version, partition_.region);
     answer_.linearizable = partition_.linearizable;
     done_(std::move(answer_));
   }
@@ -404,8 +406,9 @@ void Coordinator::Write(QuorumPartition partition, QuorumValue value, MonotonicT
     return;
   }
   RequestSampler* const sampler = context_->sampler;
-  partition.sample =
-      sampler == nullptr ? 0 : sampler->DrawWrite(partition.keyspace, partition.group);
+  partition.sample = sampler == nullptr ? 0
+                                        : sampler->DrawWrite(partition.keyspace, partition.group,
+                                                             partition.region);
   if (partition.sample != 0) {
     done = [sampler, id = partition.sample,
             reply = std::move(done)](absl::StatusOr<QuorumWrite> written) mutable {
@@ -438,10 +441,18 @@ void Coordinator::WriteSibling(const QuorumPartition& partition, QuorumValue val
            done(read.status());
            return;
          }
-         if (!read->found) {
-           done(QuorumWrite{
-               .version = read->version, .existed = false, .stored_by = read->served_by});
+         if (read->version.IsNone()) {
+           done(QuorumWrite{.existed = false, .stored_by = read->served_by});
            return;
+         }
+         // The tombstone may be that of an attempt which reached too few owners, so write again.
+         if (!read->found) {
+           done = [reply = std::move(done)](absl::StatusOr<QuorumWrite> written) mutable {
+             if (written.ok()) {
+               written->existed = false;
+             }
+             reply(std::move(written));
+           };
          }
          value.known = std::move(read->seen);
          SiblingWrite::Run(context, partition, std::move(value),

@@ -1,8 +1,10 @@
 #include "server/quorum/operation_parts.h"
+#include "server/exchange/request_sampler.h"
 #include "server/quorum/owner_client.h"
 #include "server/replication/no_space.h"
 
 #include <algorithm>
+#include <chrono>
 #include <utility>
 
 namespace quorate {
@@ -46,11 +48,45 @@ internal::v1::OwnerRequest MergeOf(const QuorumValue& value, const Version& vers
   return request;
 }
 
+void SendToOtherRegions(const QuorumContext& context, const QuorumPartition& partition,
+                        const QuorumValue& value, const Version& version) {
+  constexpr Duration kAnswerTimeout = std::chrono::milliseconds(250);
+  for (const QuorumPartition::Owner& owner : partition.others) {
+    if (!context.owners->SeemsAlive(owner.node)) {
+      continue;
+    }
+    // It has no wall_us: a second node has checked the clock, and a slow link must not fail it.
+    internal::v1::OwnerRequest request = MergeOf(value, version);
+    request.set_owner(owner.replica.value());
+    request.set_group_id(partition.group);
+    request.set_placement_epoch(partition.placement_epoch);
+    request.set_sample(partition.sample);
+    Callback<internal::v1::OwnerAnswer> done = [](const auto& /*answer*/) {};
+    if (partition.sample != 0) {
+      context.sampler->OnSend(owner.node, request, &done);
+    }
+    const Duration timeout = kAnswerTimeout + context.owners->round_trips().To(owner.node);
+    context.owners->Ask(owner.node, std::move(request), context.clock->Now() + timeout,
+                        std::move(done));
+  }
+}
+
 absl::Status CheckOwnersHaveRoom(const QuorumContext& context, const QuorumPartition& partition) {
   const OwnerClient& nodes = *context.owners;
-  const auto full = std::ranges::find_if(partition.owners, [&](const auto& each) {
+  const auto is_full = [&nodes](const QuorumPartition::Owner& each) {
     return nodes.IsFull(each.node) && nodes.SeemsAlive(each.node);
-  });
+  };
+  // `local` writes would use up the space that a full region keeps for its deletes.
+  for (const QuorumPartition::Owner& other : partition.others) {
+    int surplus_with_room = 0;
+    for (const QuorumPartition::Owner& each : partition.others) {
+      surplus_with_room += (each.sets & other.sets) == 0 ? 0 : is_full(each) ? -1 : 1;
+    }
+    if (surplus_with_room <= 0 && is_full(other)) {
+      return NoSpaceError(other.node, nodes.DiskOf(other.node).lasting);
+    }
+  }
+  const auto full = std::ranges::find_if(partition.owners, is_full);
   // A stand-in replaces only a dead owner. For a full one it would keep its hints for good.
   if (full == partition.owners.end() ||
       QuorumPartition::CountLeast(partition.owners, [&](const QuorumPartition::Owner& each) {

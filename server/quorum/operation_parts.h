@@ -48,6 +48,9 @@ struct QuorumWrite {
 // Updates `partition` to a newer placement after owners refused it. Returns false if none is known.
 [[nodiscard]] bool Renew(const QuorumContext& context, QuorumPartition* partition);
 [[nodiscard]] internal::v1::OwnerRequest MergeOf(const QuorumValue& value, const Version& version);
+// Sends a write that is done to the live owners in other regions, once. Repair makes up for a loss.
+void SendToOtherRegions(const QuorumContext& context, const QuorumPartition& partition,
+                        const QuorumValue& value, const Version& version);
 
 // Returns an error if full disks leave too few owners for a write of a value.
 [[nodiscard]] absl::Status CheckOwnersHaveRoom(const QuorumContext& context,

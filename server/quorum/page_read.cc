@@ -213,6 +213,7 @@ void PageRead::OnPage(uint64_t round, size_t owner, absl::StatusOr<PageAnswer> p
   const bool sound = page.ok() && (!page->more || !page->LastScannedKey().empty());
   std::vector<Answered> enough;
   bool up_to_date = false;
+  std::string region;
   {
     const MutexLock lock(&mutex_);
     if (round != round_ || !done_) {
@@ -233,20 +234,21 @@ void PageRead::OnPage(uint64_t round, size_t owner, absl::StatusOr<PageAnswer> p
       ++round_;  // later answers are too late
       enough = std::move(answers_);
       up_to_date = partition_.up_to_date;
+      region = partition_.region;
     } else if (std::any_of(answers_.begin(), answers_.end(),
                            [&](const Answered& each) { return !each.silent && !each.page; })) {
       return;
     }
   }
   if (!enough.empty()) {
-    Take(std::move(enough), up_to_date);
+    Take(std::move(enough), up_to_date, std::move(region));
     return;
   }
   context_->control->PostAt(context_->clock->Now() + kPageRetryDelay,
                             [self = shared_from_this()] { self->Ask(); });
 }
 
-void PageRead::Take(std::vector<Answered> answers, bool up_to_date) {
+void PageRead::Take(std::vector<Answered> answers, bool up_to_date, std::string region) {
   std::vector<PageAnswer> pages;
   std::set<NodeId> owners;
   std::set<NodeId> stand_ins;
@@ -269,6 +271,7 @@ void PageRead::Take(std::vector<Answered> answers, bool up_to_date) {
     }
   }
   merged->owners = std::move(owners);
+  merged->region = std::move(region);
   merged->stand_ins = std::move(stand_ins);
   merged->age = up_to_date ? std::optional(Duration::zero()) : std::nullopt;
   Finish(std::move(merged));

@@ -55,7 +55,7 @@ class PageRead : public std::enable_shared_from_this<PageRead> {
   void GiveUp();
   void OnPage(uint64_t round, size_t owner, absl::StatusOr<PageAnswer> page);
   // Merges the pages of a round that has enough. `up_to_date` comes from the partition.
-  void Take(std::vector<Answered> answers, bool up_to_date);
+  void Take(std::vector<Answered> answers, bool up_to_date, std::string region);
   void Finish(absl::StatusOr<PageAnswer> page);
 
   const QuorumContext* const context_;

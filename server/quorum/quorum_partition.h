@@ -2,6 +2,8 @@
 #define SERVER_QUORUM_QUORUM_PARTITION_H_
 
 #include <algorithm>
+#include <array>
+#include <bit>
 #include <cstddef>
 #include <cstdint>
 #include <string>
@@ -17,6 +19,13 @@ namespace quorate {
 class OwnerClient;
 class RequestSampler;
 
+// What a request says of its quorum.
+struct QuorumAsked {
+  kv::v1::QuorumSize size = kv::v1::QUORUM_SIZE_UNSPECIFIED;  // can only raise the policy's
+  std::string region{};                                       // the client's; may be empty
+  bool writes = false;
+};
+
 // A partition's placement and policy, as of one version of the cluster state.
 struct QuorumPartition {
   struct Owner {
@@ -24,8 +33,12 @@ struct QuorumPartition {
     NodeId node{};
     // The owner sets that it belongs to: the current one, and during a move the future one
     // (kComing). An operation needs a quorum of each set, so that it overlaps with operations that
-    // use the old placement and with those that use the new one.
+    // use the old placement and with those that use the new one. With an `each` quorum, every
+    // region has these two sets, two bits above those of the region before.
     uint32_t sets = kCurrent;
+    // Its current and its future set need so many fewer owners than the partition's quorum, since
+    // they are smaller.
+    std::array<uint8_t, 2> spared{};
     // `node` keeps hints in the owner's place (OwnerClient::AskPage).
     bool stands_in = false;
     friend bool operator==(const Owner&, const Owner&) = default;
@@ -40,6 +53,11 @@ struct QuorumPartition {
   uint64_t placement_epoch = 0;
   uint32_t era = 0;
   std::vector<Owner> owners;  // without duplicates
+  // With a `local` quorum, `owners` has only those of `region`. The rest get a write once it is
+  // done.
+  std::string region{};
+  std::vector<Owner> others{};
+  bool in_each_region = false;  // the quorum is `each`
   bool moving = false;
   // How many owners of each set a read and a write need.
   size_t read_quorum = 1;
@@ -61,40 +79,40 @@ struct QuorumPartition {
   // have been or are being removed (tombstone_purger.h).
   uint64_t floor = 0;
   uint64_t purged = 0;
-  // What the request asked for beyond the policy.
-  kv::v1::QuorumSize asked = kv::v1::QUORUM_SIZE_UNSPECIFIED;
+  QuorumAsked asked{};
   // The keyspace was dropped or has new partitions, so these owners will never answer.
   bool gone = false;
   // The OwnerRequest.sample of this operation's merges.
   uint64_t sample = 0;
 
-  // Counts the elements that fulfil the condition in each owner set, and returns the lower count.
-  // An element is an Owner or has a member `owner`.
+  // Counts the elements that fulfil the condition in each owner set, and returns the lowest count,
+  // including Owner::spared. An element is an Owner or has a member `owner`.
   template <class Each, class Condition>
   static size_t CountLeast(const std::vector<Each>& all, Condition fulfils) {
-    size_t least = SIZE_MAX;
-    for (const uint32_t set : {kCurrent, kComing}) {
-      size_t members = 0;
+    uint32_t sets = 0;
+    for (const Each& each : all) {
+      sets |= OwnerOf(each).sets;
+    }
+    size_t least = all.empty() ? 0 : SIZE_MAX;
+    for (; sets != 0; sets &= sets - 1) {
+      size_t spared = 0;
       size_t count = 0;
       for (const Each& each : all) {
-        if ((SetsOf(each) & set) == 0) {
-          continue;
+        if ((OwnerOf(each).sets >> std::countr_zero(sets) & 1) != 0) {
+          spared = OwnerOf(each).spared.at(std::countr_zero(sets) % 2);
+          count += fulfils(each) ? 1 : 0;
         }
-        ++members;
-        count += fulfils(each) ? 1 : 0;
       }
-      if (members > 0) {
-        least = std::min(least, count);
-      }
+      least = std::min(least, spared + count);
     }
-    return least == SIZE_MAX ? 0 : least;
+    return least;
   }
 
  private:
-  static uint32_t SetsOf(const Owner& owner) { return owner.sets; }
+  static const Owner& OwnerOf(const Owner& owner) { return owner; }
   template <class Reply>
-  static uint32_t SetsOf(const Reply& reply) {
-    return reply.owner.sets;
+  static const Owner& OwnerOf(const Reply& reply) {
+    return reply.owner;
   }
 };
 

@@ -10,12 +10,11 @@
 
 namespace quorate {
 
-// `asked` can raise the policy's quorums but not lower them. The caller must check that it is at
-// most `replicas`. Owners on removed nodes are left out.
+// The caller must check that the policy allows `asked`. Owners on removed nodes are left out.
 [[nodiscard]] QuorumPartition QuorumPartitionIn(const ClusterView& view,
                                                 const kv::v1::Keyspace& keyspace,
                                                 const kv::v1::PartitionPlacement& placement,
-                                                kv::v1::QuorumSize asked);
+                                                const QuorumAsked& asked);
 // Implements OwnerClient::Renewed.
 [[nodiscard]] std::optional<QuorumPartition> RenewedIn(const ClusterView& view,
                                                        const QuorumPartition& partition);

@@ -23,7 +23,7 @@ KeyspacePolicy OwnedBy(kv::v1::QuorumSize read, kv::v1::QuorumSize write) {
 bool IsUpToDate(const kv::v1::Keyspace& keyspace,
                 kv::v1::QuorumSize asked = kv::v1::QUORUM_SIZE_UNSPECIFIED) {
   const ClusterView view(internal::v1::ClusterState(), NodeId(1));
-  return QuorumPartitionIn(view, keyspace, kv::v1::PartitionPlacement(), asked).up_to_date;
+  return QuorumPartitionIn(view, keyspace, kv::v1::PartitionPlacement(), {asked}).up_to_date;
 }
 
 bool IsUpToDate(const KeyspacePolicy& policy,
@@ -77,7 +77,7 @@ TEST(QuorumViewTest, ARequestGetsMoreOwnersThanThePolicyWantsAndNeverFewer) {
   const ClusterView view(state, NodeId(1));
   const auto asking = [&view](kv::v1::QuorumSize asked) {
     const kv::v1::Keyspace& orders = *view.keyspace("orders");
-    return QuorumPartitionIn(view, orders, orders.partitions(0), asked);
+    return QuorumPartitionIn(view, orders, orders.partitions(0), {asked});
   };
   EXPECT_EQ(asking(kv::v1::QUORUM_SIZE_UNSPECIFIED).read_quorum, 1u);
   EXPECT_EQ(asking(kv::v1::QUORUM_SIZE_UNSPECIFIED).write_quorum, 2u);

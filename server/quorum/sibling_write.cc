@@ -153,7 +153,8 @@ void SiblingWrite::Spread() {
 
 void SiblingWrite::OnSpread(const OwnerReplies& replies, bool enough) {
   if (enough) {
-    answer_.stored_by = NodesWith(replies, answer_.version);
+    SendToOtherRegions(*context_, partition_, record_, answer_.version);
+    answer_.stored_by = NodesWith(replies, answer_.version, partition_.region);
     done_(std::move(answer_));
   } else if (const uint64_t floor = partition_.floor;
              Renew(*context_, &partition_) && partition_.floor == floor) {

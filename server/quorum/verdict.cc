@@ -10,12 +10,20 @@ namespace quorate {
 namespace {
 
 std::string OwnersNeededText(const QuorumPartition& partition, size_t needed) {
+  if (partition.in_each_region) {
+    return "a majority of the owners in each region";
+  }
   const size_t owners = partition.owners.size();
-  return needed <= owners ? fmt::format("{} of {} owners", needed, owners)
+  const std::string where = partition.region.empty() ? "" : " in " + partition.region;
+  return needed <= owners ? fmt::format("{} of {} owners{}", needed, owners, where)
                           : fmt::format(
-                                "{} owners, but removed nodes leave only {} until nodes are "
+                                "{} owners{}, but removed nodes leave only {} until nodes are "
                                 "added",
-                                needed, owners);
+                                needed, where, owners);
+}
+
+std::string CountText(const QuorumPartition& partition, size_t count) {
+  return partition.in_each_region ? "too few" : fmt::to_string(count);
 }
 
 }  // namespace
@@ -41,8 +49,9 @@ size_t CountWith(const OwnerReplies& replies, const Version& version) {
   });
 }
 
-AnsweringNodes NodesWith(const OwnerReplies& replies, const Version& version) {
-  AnsweringNodes nodes;
+AnsweringNodes NodesWith(const OwnerReplies& replies, const Version& version,
+                         const std::string& region) {
+  AnsweringNodes nodes{.region = region};
   for (const OwnerReply& reply : replies) {
     if (HasAnswered(reply) && reply.version >= version) {
       (reply.stands_in_for ? nodes.stand_ins : nodes.owners).push_back(reply.owner.node);
@@ -94,7 +103,7 @@ absl::Status TooFewAlive(const QuorumPartition& partition, size_t alive, size_t 
   return MakeError(detail,
                    fmt::format("keyspace {}, partition {}: a {} needs {}, {} can be reached",
                                partition.keyspace, partition.partition, write ? "write" : "read",
-                               OwnersNeededText(partition, needed), alive));
+                               OwnersNeededText(partition, needed), CountText(partition, alive)));
 }
 
 bool MayBeStored(const OwnerReplies& replies) {
@@ -116,12 +125,12 @@ absl::Status TooFewAnswered(const QuorumPartition& partition, const OwnerReplies
       why += fmt::format("; node {}: {}", reply.owner.node.value(), reply.refusal);
     }
   }
-  return MakeError(
-      kv::v1::REASON_TOO_FEW_OWNERS,
-      what.may_be_stored ? kv::v1::OUTCOME_UNKNOWN : kv::v1::OUTCOME_NOT_DONE,
-      fmt::format("keyspace {}, partition {}: a {} needs {}, {} answered in time{}",
-                  partition.keyspace, partition.partition, what.write ? "write" : "read",
-                  OwnersNeededText(partition, needed), CountAnswers(replies), why));
+  return MakeError(kv::v1::REASON_TOO_FEW_OWNERS,
+                   what.may_be_stored ? kv::v1::OUTCOME_UNKNOWN : kv::v1::OUTCOME_NOT_DONE,
+                   fmt::format("keyspace {}, partition {}: a {} needs {}, {} answered in time{}",
+                               partition.keyspace, partition.partition,
+                               what.write ? "write" : "read", OwnersNeededText(partition, needed),
+                               CountText(partition, CountAnswers(replies)), why));
 }
 
 }  // namespace quorate

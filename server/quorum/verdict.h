@@ -4,6 +4,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <string>
 #include <vector>
 
 #include "absl/status/status.h"
@@ -22,8 +23,10 @@ namespace quorate {
 struct AnsweringNodes {
   std::vector<NodeId> owners{};
   std::vector<NodeId> stand_ins{};
+  std::string region{};  // kv.v1.ConsistencyReceipt.region
 };
-[[nodiscard]] AnsweringNodes NodesWith(const OwnerReplies& replies, const Version& version);
+[[nodiscard]] AnsweringNodes NodesWith(const OwnerReplies& replies, const Version& version,
+                                       const std::string& region = "");
 
 enum class WriteVerdict : uint8_t {
   kWait,

@@ -52,6 +52,12 @@ bool CameWithBackups(const ClusterCommand& command) {
 }
 
 uint32_t LevelWithoutSettings(const ClusterCommand& command) {
+  // Read replicas and regional quorums need regions.
+  if (command.has_change_read_replica() || command.resize_keyspace().has_regions() ||
+      !command.create_keyspace().keyspace().policy().regions().empty() ||
+      !command.copy_step().target().keyspace().policy().regions().empty()) {
+    return kRegionsFrom;
+  }
   if (command.set_node_state().has_leaders_drained()) {
     return kLeaderDrainFrom;
   }

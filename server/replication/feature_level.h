@@ -14,7 +14,7 @@
 namespace quorate {
 
 // The level of this build. feature_level.cc maps commands to levels.
-inline constexpr uint32_t kFeatureLevelKnown = 23;
+inline constexpr uint32_t kFeatureLevelKnown = 24;
 // The level assumed for builds that announce none.
 inline constexpr uint32_t kFeatureLevelBase = 4;
 // From this level, applying a drain fails if the other nodes lack the disk space. The command
@@ -60,6 +60,8 @@ inline constexpr uint32_t kChunksFrom = 22;
 // This level adds Redis keyspaces and cache keyspaces.
 inline constexpr uint32_t kRedisFrom = 23;
 inline constexpr uint32_t kCachesFrom = 23;
+// This level adds a keyspace's regions, read replicas, and `local` and `each` quorums.
+inline constexpr uint32_t kRegionsFrom = 24;
 
 // Returns the lowest level that can apply the command.
 [[nodiscard]] uint32_t FeatureLevelOf(const internal::v1::Command& command);

@@ -108,6 +108,7 @@ struct PageAnswer {
   std::set<NodeId> owners{};
   // Likewise, the nodes that stood in for owners.
   std::set<NodeId> stand_ins{};
+  std::string region{};  // kv.v1.ConsistencyReceipt.region
 
   // If `more` is set, returns the key after which the next page starts. Empty if it is unknown.
   [[nodiscard]] std::string_view LastScannedKey() const {

@@ -20,4 +20,18 @@ bool ReplicaSpec::Names(ReplicaId replica) const {
                      [replica](const auto& member) { return member.first == replica; });
 }
 
+bool ReplicaSpec::IsReadReplica(ReplicaId replica) const {
+  return std::ranges::any_of(read_replicas,
+                             [replica](const auto& each) { return each.first == replica; });
+}
+
+std::vector<ReplicaId> ReplicaSpec::ReadReplicaIds() const {
+  std::vector<ReplicaId> ids;
+  ids.reserve(read_replicas.size());
+  for (const auto& [replica, node] : read_replicas) {
+    ids.push_back(replica);
+  }
+  return ids;
+}
+
 }  // namespace quorate

@@ -69,6 +69,12 @@ struct ReplicaSpec {
   bool owner = false;
   std::vector<std::pair<ReplicaId, NodeId>> other_owners{};
   CacheSpec cache{};
+  // With regional quorums: the owners in this one's region, including itself.
+  std::vector<ReplicaId> region_owners{};
+  // So many of the first `members` are in better regions for a leader than this replica.
+  size_t members_in_better_regions = 0;
+  // The group's permanent learners, sorted. They are not `members`, even if this is one of them.
+  std::vector<std::pair<ReplicaId, NodeId>> read_replicas{};
 
   [[nodiscard]] bool IsCache() const { return cache.share_bytes != 0; }
 
@@ -77,6 +83,9 @@ struct ReplicaSpec {
 
   // Returns whether `replica` is in `members`.
   [[nodiscard]] bool Names(ReplicaId replica) const;
+
+  [[nodiscard]] bool IsReadReplica(ReplicaId replica) const;
+  [[nodiscard]] std::vector<ReplicaId> ReadReplicaIds() const;
 
   friend bool operator==(const ReplicaSpec&, const ReplicaSpec&) = default;
 };
@@ -95,11 +104,13 @@ inline constexpr uint64_t kAllLoaded = UINT64_MAX;
   return ReplicaId(group.value() & ~(uint64_t{1} << 63));
 }
 
-// Returns zero if the replica is no member.
+// Returns zero if the replica is neither a member nor a read replica.
 [[nodiscard]] inline NodeId NodeOfMember(const ReplicaSpec& spec, ReplicaId replica) {
-  for (const auto& [member, node] : spec.members) {
-    if (member == replica) {
-      return node;
+  for (const auto* const replicas : {&spec.members, &spec.read_replicas}) {
+    for (const auto& [member, node] : *replicas) {
+      if (member == replica) {
+        return node;
+      }
     }
   }
   return {};

@@ -54,7 +54,10 @@ StartVerdict DecideStart(const StartFacts& facts, const ReplicaSpec& spec,
   const bool voters_answered =
       !spec.owner && MajorityAnswered(facts, spec, configuration.voters) &&
       (configuration.outgoing.empty() || MajorityAnswered(facts, spec, configuration.outgoing));
-  return facts.first_start || voters_answered || MajorityAnswered(facts, spec, members)
+  const bool region_answered =
+      spec.region_owners.size() > 1 && MajorityAnswered(facts, spec, spec.region_owners);
+  return facts.first_start || voters_answered || region_answered ||
+                 MajorityAnswered(facts, spec, members)
              ? StartVerdict::kActive
              : StartVerdict::kHeld;
 }

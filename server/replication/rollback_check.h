@@ -36,7 +36,8 @@ struct StartFacts {
 // each voter set in `configuration` (the last in its log), or of the spec's members or quorum
 // owners. Members suffice because an outdated log may name a single voter that is gone for good,
 // while the others wait for this replica's vote. A sole voter has nobody to ask and is not held. A
-// sole member runs even after a rollback, since it has all that is left of the group.
+// sole member runs even after a rollback, since it has all that is left of the group. With regional
+// quorums, a majority of the owners in its region is enough, so that a cut-off region can serve.
 //
 // This can miss a rollback: of three nodes, the one that remembers may be down. Doing better would
 // make a restart wait for all peers. A late answer that reveals a rollback still takes effect.

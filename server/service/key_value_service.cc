@@ -6,6 +6,7 @@
 #include "common/routing_key.h"
 #include "common/status_macros.h"
 #include "fmt/format.h"
+#include "internal/v1/caller.pb.h"
 #include "proto/error_detail.h"
 #include "server/cluster/state/cluster_state.h"
 #include "server/cluster/state/keyspace_policy.h"
@@ -116,6 +117,9 @@ absl::StatusOr<NodeKeyValueService::Admitted> NodeKeyValueService::Admit(
     return context_->UnlessStale(keyspace.status(), *admitted.view);
   }
   admitted.keyspace = *keyspace;
+  if (call.caller != nullptr && HasRegionalQuorums((*keyspace)->policy())) {
+    admitted.region = call.caller->region();
+  }
   RETURN_IF_ERROR(CheckEras(header.session_token(), **keyspace));
   // A session has no token before its first answer, which gives it one.
   if (header.has_session_token() ||
@@ -464,7 +468,8 @@ void NodeKeyValueService::Handle(const CallContext& call, const kv::v1::ScanRequ
   if (IsQuorum(*admitted->keyspace)) {
     served_by = kv::v1::SERVED_BY_QUORUM_READ;
     for (const kv::v1::PartitionPlacement* placement : plan->partitions) {
-      auto partition = QuorumPartitionOf(*admitted, *placement, request.header().quorum());
+      auto partition =
+          QuorumPartitionOf(*admitted, *placement, request.header().quorum(), Use::kRead);
       if (!partition.ok()) {
         reply(partition.status());
         return;

@@ -25,7 +25,7 @@ class NodeKeyValueService final : public KeyValueService {
   void Dispatch(const CallContext& call, const KeyValueRpc& rpc) override;
 
  private:
-  enum class Use : uint8_t { kRead, kWrite };
+  enum class Use : uint8_t { kRead, kWrite, kBlindDelete };
 
   // An admitted request's destination and deadline.
   struct Admitted {
@@ -36,6 +36,7 @@ class NodeKeyValueService final : public KeyValueService {
     RequestTrace* trace = nullptr;
     // Null if the request is not part of a session.
     std::shared_ptr<const kv::v1::SessionToken> session{};
+    std::string region{};  // the client's, if the keyspace has regional quorums
 
     [[nodiscard]] CallOptions options() const { return {.deadline = deadline, .trace = trace}; }
     [[nodiscard]] GroupId group() const { return GroupId(placement->group_id()); }
@@ -73,7 +74,7 @@ class NodeKeyValueService final : public KeyValueService {
   // quorum, which is either unset or at least the policy's.
   [[nodiscard]] static absl::StatusOr<QuorumPartition> QuorumPartitionOf(
       const Admitted& admitted, const kv::v1::PartitionPlacement& placement,
-      kv::v1::QuorumSize asked);
+      kv::v1::QuorumSize asked, Use use);
   // Rejects the read modes that only raft keyspaces support.
   [[nodiscard]] static absl::Status CheckQuorumMode(const Admitted& admitted,
                                                     const kv::v1::RequestHeader& header,

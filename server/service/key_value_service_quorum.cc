@@ -1,6 +1,7 @@
 // NodeKeyValueService: quorum keyspaces.
 #include <iterator>
 #include <string>
+#include <type_traits>
 #include <utility>
 
 #include "fmt/format.h"
@@ -68,14 +69,26 @@ absl::Status NodeKeyValueService::NeedsRaft(const kv::v1::Keyspace& keyspace,
 }
 
 absl::StatusOr<QuorumPartition> NodeKeyValueService::QuorumPartitionOf(
-    const Admitted& admitted, const kv::v1::PartitionPlacement& placement,
-    kv::v1::QuorumSize asked) {
-  const uint32_t replicas = admitted.keyspace->policy().replicas();
-  if (const uint32_t owners = OwnersIn(asked, replicas); owners > replicas) {
+    const Admitted& admitted, const kv::v1::PartitionPlacement& placement, kv::v1::QuorumSize asked,
+    Use use) {
+  const kv::v1::KeyspacePolicy& policy = admitted.keyspace->policy();
+  if (IsRegional(asked) && !HasRegionalQuorums(policy)) {
+    return InvalidField(
+        "header.quorum",
+        fmt::format("local and each need a keyspace with such quorums, and {} counts "
+                    "its owners regardless of regions",
+                    admitted.keyspace->name()));
+  }
+  const uint32_t replicas = policy.replicas();
+  if (const uint32_t owners = FewestOwnersIn(asked, policy); owners > replicas) {
     return InvalidField("header.quorum", fmt::format("{} has {} replicas, not {}",
                                                      admitted.keyspace->name(), replicas, owners));
   }
-  return QuorumPartitionIn(*admitted.view, *admitted.keyspace, placement, asked);
+  // A delete without a context removes the siblings that a read would show.
+  const bool reads = use == Use::kRead || (use == Use::kBlindDelete && KeepsSiblings(policy) &&
+                                           policy.read_quorum() == kv::v1::QUORUM_SIZE_EACH);
+  return QuorumPartitionIn(*admitted.view, *admitted.keyspace, placement,
+                           {.size = asked, .region = admitted.region, .writes = !reads});
 }
 
 absl::Status NodeKeyValueService::CheckQuorumMode(const Admitted& admitted,
@@ -113,7 +126,7 @@ void NodeKeyValueService::GetByQuorum(const Admitted& admitted, const kv::v1::Ge
     return;
   }
   const auto partition =
-      QuorumPartitionOf(admitted, *admitted.placement, request.header().quorum());
+      QuorumPartitionOf(admitted, *admitted.placement, request.header().quorum(), Use::kRead);
   if (!partition.ok()) {
     reply(partition.status());
     return;
@@ -158,8 +171,9 @@ void NodeKeyValueService::WriteByQuorum(const Admitted& admitted, const Request&
     reply(NeedsRaft(*admitted.keyspace, "conditions"));
     return;
   }
-  const auto partition =
-      QuorumPartitionOf(admitted, *admitted.placement, request.header().quorum());
+  const bool is_blind = std::is_same_v<Request, kv::v1::DeleteRequest> && request.context().empty();
+  const auto partition = QuorumPartitionOf(admitted, *admitted.placement, request.header().quorum(),
+                                           is_blind ? Use::kBlindDelete : Use::kWrite);
   if (!partition.ok()) {
     reply(partition.status());
     return;
@@ -209,9 +223,11 @@ void NodeKeyValueService::BatchByQuorum(const Admitted& admitted,
     }
     const auto placement =
         RouteKey(*admitted.view, *admitted.keyspace, request.header(), KeyOf(operation));
-    const auto partition = placement.ok()
-                               ? QuorumPartitionOf(admitted, **placement, request.header().quorum())
-                               : absl::StatusOr<QuorumPartition>(placement.status());
+    const bool is_blind = operation.has_delete_() && operation.delete_().context().empty();
+    const Use use = operation.has_get() ? Use::kRead : is_blind ? Use::kBlindDelete : Use::kWrite;
+    const auto partition =
+        placement.ok() ? QuorumPartitionOf(admitted, **placement, request.header().quorum(), use)
+                       : absl::StatusOr<QuorumPartition>(placement.status());
     absl::Status status = partition.ok() && operation.has_get()
                               ? CheckLinearizableRead(request.header(), *partition)
                               : partition.status();

@@ -9,6 +9,7 @@
 #include "proto/error_detail.h"
 #include "proto/session_token.h"
 #include "server/cluster/state/keyspace_policy.h"
+#include "server/cluster/state/state_lookup.h"
 #include "server/exchange/replica_reader.h"
 #include "server/service/key_value_service.h"
 
@@ -17,6 +18,18 @@ namespace {
 
 HashRange RangeOf(const kv::v1::Keyspace& keyspace, const kv::v1::PartitionPlacement& placement) {
   return HashRangeOf(placement.partition(), keyspace.policy().partitions());
+}
+
+// No write waits for a read replica, so it may lag for long. The read then goes on to the leader.
+void LeaveTimeForLeader(MonotonicTime now, CallOptions* options, Callback<ReplicaRead>* done) {
+  constexpr Duration kWaitMax = std::chrono::seconds(1);
+  options->deadline = now + std::min((options->deadline - now) / 2, kWaitMax);
+  *done = [reply = std::move(*done)](absl::StatusOr<ReplicaRead> read) mutable {
+    reply(ReasonOf(read.status()) != kv::v1::REASON_DEADLINE
+              ? std::move(read)
+              : MakeError(kv::v1::REASON_NO_LEADER, kv::v1::OUTCOME_NOT_DONE,
+                          "this read replica has not caught up with the session"));
+  };
 }
 
 }  // namespace
@@ -94,8 +107,13 @@ void NodeKeyValueService::GetFromReplica(const Admitted& admitted, kv::v1::ReadM
     const HashRange range = RangeOf(*admitted.keyspace, *admitted.placement);
     const std::string seen =
         SeenIn(*admitted.session, admitted.keyspace->keyspace_id(), range.begin, range.end);
-    reader.GetSince(group, request.key(), Version::FromBytes(seen).value_or(Version()),
-                    admitted.options(), std::move(done));
+    CallOptions options = admitted.options();
+    Callback<ReplicaRead> answer = std::move(done);
+    if (ReplicaOn(admitted.view->self(), admitted.placement->read_replicas()) != nullptr) {
+      LeaveTimeForLeader(context_->clock->Now(), &options, &answer);
+    }
+    reader.GetSince(group, request.key(), Version::FromBytes(seen).value_or(Version()), options,
+                    std::move(answer));
   } else {
     reader.GetAny(group, request.key(), admitted.options(), std::move(done));
   }

@@ -18,6 +18,7 @@ void AddNodes(const Answer& answer, kv::v1::ConsistencyReceipt* receipt) {
   for (const NodeId stand_in : answer.stand_ins) {
     receipt->add_stand_ins(stand_in.value());
   }
+  receipt->set_region(answer.region);
 }
 
 // Returns a receipt without any guarantee set.

@@ -8,6 +8,7 @@
 #include "proto/error_detail.h"
 #include "server/cluster/state/cluster_state.h"
 #include "server/cluster/state/keyspace_policy.h"
+#include "server/cluster/state/state_lookup.h"
 #include "server/service/validate.h"
 #include "server/storage/byte_codec.h"
 
@@ -111,15 +112,8 @@ absl::StatusOr<const kv::v1::PartitionPlacement*> RouteKey(const ClusterView& vi
                     "one is {}; read the cluster state again",
                     partition, keyspace.name(), header.placement_epoch(), placement.epoch()));
   }
-  const auto is_here = [&view](const kv::v1::ReplicaRef& replica) {
-    return NodeId(replica.node_id()) == view.self();
-  };
   // While a move is under way, either side may lead.
-  const bool here =
-      IsQuorum(keyspace) ||
-      std::any_of(placement.replicas().begin(), placement.replicas().end(), is_here) ||
-      std::any_of(placement.coming().begin(), placement.coming().end(), is_here);
-  if (!here) {
+  if (!IsQuorum(keyspace) && !HoldsReplica(view.self(), placement)) {
     return Elsewhere(kv::v1::REASON_WRONG_NODE, view, placement,
                      fmt::format("node {} holds no replica of partition {} of {}",
                                  view.self().value(), partition, keyspace.name()));

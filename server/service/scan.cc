@@ -113,6 +113,7 @@ PageAnswer ScanOperation::TakePage() {
   }
   page.owners = std::move(owners_);
   page.stand_ins = std::move(stand_ins_);
+  page.region = std::move(region_);
   return page;
 }
 
@@ -149,17 +150,21 @@ void ScanOperation::Pump() {
 
 NodeId ScanOperation::FirstNodeOf(size_t partition) const {
   const kv::v1::PartitionPlacement& placement = *plan_.partitions[partition];
-  if (plan_.from_replicas && ReplicaOn(plan_.view->self(), placement.replicas()) != nullptr) {
+  if (plan_.from_replicas &&
+      (ReplicaOn(plan_.view->self(), placement.replicas()) != nullptr ||
+       ReplicaOn(plan_.view->self(), placement.read_replicas()) != nullptr)) {
     return plan_.view->self();
   }
   const NodeId leader = context_->host->LeaderOf(GroupId(placement.group_id()));
   NodeId first = !leader.IsZero() && SeemsAlive(leader) ? leader : OwnerFrom(placement, 0);
   if (plan_.from_replicas && context_->liveness != nullptr) {
     const RoundTrips& trips = context_->liveness->round_trips();
-    for (const kv::v1::ReplicaRef& replica : placement.replicas()) {
-      if (const NodeId node(replica.node_id());
-          trips.To(node) < trips.To(first) && SeemsAlive(node)) {
-        first = node;
+    for (const auto* const replicas : {&placement.replicas(), &placement.read_replicas()}) {
+      for (const kv::v1::ReplicaRef& replica : *replicas) {
+        if (const NodeId node(replica.node_id());
+            trips.To(node) < trips.To(first) && SeemsAlive(node)) {
+          first = node;
+        }
       }
     }
   }
@@ -300,6 +305,7 @@ void ScanOperation::OnPage(Share share, absl::StatusOr<PageAnswer> page) {
     position_ = {.era = page->era, .index = page->applied_index};
     owners_.merge(page->owners);
     stand_ins_.merge(page->stand_ins);
+    region_ = std::max(region_, page->region);
     goes_on = ShouldContinue(share, *page);
     if (goes_on) {
       share.after = std::move(page->through);
@@ -353,6 +359,16 @@ void ScanOperation::Retry(Share share, NodeId leader, const absl::Status& why) {
                    : OwnerFrom(placement, static_cast<int>(share.attempts));
   if (plan_.from_replicas && share.node == asked && share.attempts == 1) {
     share.node = OwnerFrom(placement, 0);  // it was asked out of turn, for being near
+  }
+  // Every second try goes to a read replica, since the voters may be cut off.
+  const auto& readers = placement.read_replicas();
+  for (int i = 0; plan_.from_replicas && share.attempts % 2 == 1 && i < readers.size(); ++i) {
+    const NodeId node(
+        readers[(static_cast<int>(share.attempts / 2) + i) % readers.size()].node_id());
+    if (node != asked && SeemsAlive(node)) {
+      share.node = node;
+      break;
+    }
   }
   const MonotonicTime now = context_->clock->Now();
   if (now + kRetryDelay >= plan_.deadline) {

@@ -132,6 +132,7 @@ class ScanOperation : public std::enable_shared_from_this<ScanOperation> {
   } position_ ABSL_GUARDED_BY(mutex_);
   std::set<NodeId> owners_ ABSL_GUARDED_BY(mutex_);
   std::set<NodeId> stand_ins_ ABSL_GUARDED_BY(mutex_);
+  std::string region_ ABSL_GUARDED_BY(mutex_);
   TimerId timer_ ABSL_GUARDED_BY(mutex_) = 0;  // the deadline timer, cancelled by Finish
   Callback<PageAnswer> done_ ABSL_GUARDED_BY(mutex_);
 };

@@ -12,13 +12,14 @@ NodeId ReplicaChoice::Next(const kv::v1::PartitionPlacement& placement, NodeId s
                            const RoundTrips& trips) const {
   NodeId best;
   int best_rank = 0;
-  for (const auto* replicas : {&placement.replicas(), &placement.coming()}) {
+  for (const auto* replicas :
+       {&placement.replicas(), &placement.read_replicas(), &placement.coming()}) {
     for (const kv::v1::ReplicaRef& replica : *replicas) {
       const NodeId node(replica.node_id());
       const int rank = node == last_ ? 3 : (node == self ? 2 : 1);
       // An incoming replica may be far behind.
       const bool is_nearer =
-          rank == best_rank && replicas == &placement.replicas() && trips.To(node) < trips.To(best);
+          rank == best_rank && replicas != &placement.coming() && trips.To(node) < trips.To(best);
       if ((rank > best_rank || is_nearer) &&
           std::find(failed_.begin(), failed_.end(), node) == failed_.end() && seems_alive(node)) {
         best = node;

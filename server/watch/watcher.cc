@@ -9,6 +9,7 @@
 #include "server/cluster/state/cluster_state_copy.h"
 #include "server/cluster/state/keyspace_policy.h"
 #include "server/cluster/state/replica_specs.h"
+#include "server/cluster/state/state_lookup.h"
 #include "server/watch/change_page.h"
 
 namespace quorate {
@@ -268,11 +269,7 @@ void Watcher::LeaveMovedReplicas() {
   }
   for (size_t i = 0; i < lanes_.size(); ++i) {
     const auto& placement = keyspace->partitions(static_cast<int>(plan_.first_partition + i));
-    const auto is_asked = [asked = lanes_[i].asked](const kv::v1::ReplicaRef& replica) {
-      return NodeId(replica.node_id()) == asked;
-    };
-    if (!lanes_[i].asked.IsZero() && std::ranges::none_of(placement.replicas(), is_asked) &&
-        std::ranges::none_of(placement.coming(), is_asked)) {
+    if (!lanes_[i].asked.IsZero() && !HoldsReplica(lanes_[i].asked, placement)) {
       AskAgain(i);
     }
   }

@@ -46,7 +46,8 @@ quorate_library(quorate_kvctl
           redis/changed_keys.cc redis/copy_run.cc redis/copy_step.cc redis/key_comparison.cc
           redis/key_copier.cc redis/key_names.cc redis/key_reader.cc redis/key_scan.cc redis/redis_command.cc
           redis/redis_connection.cc redis/redis_server.cc redis/redis_url.cc redis/reply_reader.cc
-          redis/stream_reader.cc redis/redis_reply.cc
+          redis/stream_reader.cc redis/redis_reply.cc admin/region_flags.cc admin/region_outlook.cc
+          admin/keyspace_alter.cc
   DEPENDS quorate_client quorate_json_lines quorate_man CLI11::CLI11 PkgConfig::XXHASH
           PkgConfig::LIBEDIT PkgConfig::UNPACKERS BZip2::BZip2 absl::flat_hash_map absl::strings fmt::fmt
           quorate_proto_manifest PkgConfig::TINYXML2 OpenSSL::Crypto absl::cord absl::time ${CMAKE_DL_LIBS}

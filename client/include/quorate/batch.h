@@ -111,6 +111,8 @@ struct BatchOptions {
   bool atomic = false;
   // Retries an atomic batch whose outcome was unknown. The operations must be the same.
   std::optional<RequestId> request_id{};
+  // In a quorum keyspace, raises both quorums for this call. A lower value has no effect.
+  QuorumSize quorum = QuorumSize::kDefault;
 };
 
 // The result of one operation. The contracts of GetResult and WriteResult apply. `attempts` counts

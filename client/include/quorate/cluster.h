@@ -26,6 +26,9 @@ struct Node {
   uint32_t feature_level = 0;    // a feature is available once all nodes have its level
   bool leaders_drained = false;  // it leads only where no other replica can
   std::string resp_address{};    // host:port for Redis clients; may be empty
+  // Its --zone, if that is in another region than `zone` and its replicas keep it from moving
+  // there.
+  std::optional<std::string> announced_zone{};
 };
 
 enum class Replication : uint8_t { kDefault, kRaft, kQuorum };
@@ -46,6 +49,14 @@ enum class OnPartition : uint8_t { kDefault, kStrict, kSloppy };
 enum class Conflict : uint8_t { kDefault, kLww, kSiblings };
 // Which keys a cache evicts first: the least recently or the least frequently used.
 enum class Eviction : uint8_t { kDefault, kLru, kLfu };
+
+// A number of each partition's replicas in one region, which is the first level of a node's zone.
+struct RegionCount {
+  std::string name;
+  uint32_t replicas = 0;
+
+  friend bool operator==(const RegionCount&, const RegionCount&) = default;
+};
 
 // A keyspace's settings, which place it on CAP/PACELC. Zero values mean the server's default.
 struct Policy {
@@ -85,6 +96,12 @@ struct Policy {
   std::optional<Eviction> evict{};
   std::optional<uint64_t> budget_bytes{};  // of keys and values; each partition gets an equal share
   std::optional<bool> evict_only_ttl{};    // keys without a ttl are never evicted
+  // If not empty, replicas and hints are stored only in these regions, and `replicas` is their sum.
+  // The first is the home, which has the leaders. This and `read_replicas` need feature level 24 on
+  // all nodes. Client::AlterKeyspace keeps them; `kvctl keyspace alter` changes them.
+  std::vector<RegionCount> regions{};
+  // Raft keyspaces: replicas in other regions that serve weak reads and watches, and do not vote.
+  std::vector<RegionCount> read_replicas{};
 
   friend bool operator==(const Policy&, const Policy&) = default;
 };
@@ -141,6 +158,7 @@ struct Partition {
   // During a move, the full target set of replicas; otherwise empty.
   std::vector<ReplicaRef> coming;
   bool pinned = false;  // it was moved by hand, and balancing leaves it alone
+  std::vector<ReplicaRef> read_replicas{};
 };
 
 struct KeyspaceInfo {
@@ -181,6 +199,8 @@ struct PeerView {
   // The two nodes' cluster states have diverged, so neither accepts the other's. `alive` is false.
   bool other_history = false;
   uint64_t relay_node = 0;  // the direct link is cut, and messages go through this node; 0: none
+  // The lowest recent one, rounded down to 5 ms. Nodes up to 0.3.0 report none.
+  std::optional<std::chrono::milliseconds> round_trip{};
 };
 
 // A replica of a raft partition whose data differs from its peers' at the same log entry.

@@ -67,7 +67,8 @@ struct ClientOptions {
   std::function<void(const Retry& retry)> on_retry{};
   // The region that this program runs in: the first level of its nodes' --zone, such as "eu" for
   // "eu/a". Requests that need no leader try nodes there first. Otherwise, and if this is empty or
-  // no node has it, they prefer the nodes that answer fastest. A region turns short_lived off.
+  // no node has it, they prefer the nodes that answer fastest. A region turns short_lived off, and
+  // says whose owners a QuorumSize::kLocal counts.
   std::string region{};
 };
 
@@ -91,6 +92,9 @@ enum class QuorumSize : uint8_t {
   kSeven,
   kQuorum,  // a majority
   kAll,
+  // A majority of the owners in the client's region (ClientOptions::region), or else in the home.
+  kLocal,
+  kEach,  // a majority in every region
 };
 std::string PrintedText(ReadMode mode);
 std::string PrintedText(QuorumSize size);

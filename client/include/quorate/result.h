@@ -181,6 +181,8 @@ struct Receipt {
   // Set if the node reports it, for a response from one raft partition. Within a group and era, a
   // linearizable response is never behind one that completed before it began.
   std::optional<LogPosition> position{};
+  // With a kLocal quorum, the only region whose owners were counted.
+  std::string region{};
 };
 
 // The part that all results share.

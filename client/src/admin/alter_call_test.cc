@@ -21,7 +21,7 @@ namespace {
 using google::protobuf::FieldDescriptor;
 using kv::v1::KeyspacePolicy;
 
-// No field has its default.
+// No field has its default, but for the lists of regions, which are no knobs.
 KeyspacePolicy AllTurned() {
   KeyspacePolicy policy;
   const auto* const reflection = policy.GetReflection();
@@ -43,7 +43,7 @@ KeyspacePolicy AllTurned() {
         reflection->SetBool(&policy, field, true);
         break;
       default:
-        ADD_FAILURE() << "what is another value of " << field->name() << "?";
+        EXPECT_TRUE(field->is_repeated()) << "what is another value of " << field->name() << "?";
     }
   }
   policy.set_read(kv::v1::READ_MODE_BOUNDED);  // with another one there is no bound
@@ -62,7 +62,7 @@ std::set<std::string> Differing(const KeyspacePolicy& a, const KeyspacePolicy& b
       reflection->SetBool(&mixed, field, reflection->GetBool(b, field));
     } else if (field->cpp_type() == FieldDescriptor::CPPTYPE_UINT64) {
       reflection->SetUInt64(&mixed, field, reflection->GetUInt64(b, field));
-    } else {
+    } else if (!field->is_repeated()) {
       reflection->SetUInt32(&mixed, field, reflection->GetUInt32(b, field));
     }
     if (mixed.SerializeAsString() != a.SerializeAsString()) {
@@ -148,6 +148,9 @@ TEST_F(AlterCallTest, WhatIsNotNamedStaysWhicheverKnobIs) {
       {"split_above_bytes", {.split_above_bytes = 2 << 20}}};
   for (int i = 0; i < KeyspacePolicy::descriptor()->field_count(); ++i) {
     const std::string name = KeyspacePolicy::descriptor()->field(i)->name();
+    if (KeyspacePolicy::descriptor()->field(i)->is_repeated()) {
+      continue;
+    }
     ASSERT_TRUE(knobs.contains(name)) << name;
     EXPECT_TRUE(Alter(knobs.at(name)).ok()) << name;
     std::set<std::string> expected = {name};

@@ -71,7 +71,7 @@ std::string WeakReadCost(const Policy& policy) {
 }
 
 PolicyExplanation ExplainRaft(const Policy& policy) {
-  const uint32_t replicas = policy.replicas == 0 ? kReplicasDefault : policy.replicas;
+  const uint32_t replicas = ReplicasOf(policy);
   const uint32_t majority = replicas / 2 + 1;
   const bool linearizable =
       policy.read == ReadMode::kDefault || policy.read == ReadMode::kLinearizable;
@@ -112,9 +112,9 @@ std::string Owners(uint32_t count, uint32_t replicas) {
 }
 
 PolicyExplanation ExplainQuorum(const Policy& policy) {
-  const uint32_t replicas = policy.replicas == 0 ? kReplicasDefault : policy.replicas;
-  const uint32_t read = OwnersIn(policy.read_quorum, replicas);
-  const uint32_t write = OwnersIn(policy.write_quorum, replicas);
+  const uint32_t replicas = ReplicasOf(policy);
+  const uint32_t read = OwnersIn(policy.read_quorum, policy);
+  const uint32_t write = OwnersIn(policy.write_quorum, policy);
   const uint32_t majority = replicas / 2 + 1;
   // Reads meet the last acknowledged write. During a partition too, where at most one side can
   // write, however many can read.
@@ -165,11 +165,46 @@ PolicyExplanation ExplainQuorum(const Policy& policy) {
   return out;
 }
 
+PolicyExplanation ExplainRegionalQuorums(const Policy& policy) {
+  const auto owners = [](QuorumSize size) {
+    return size == QuorumSize::kLocal ? "a majority of the owners in the client's region"
+                                      : "a majority of the owners in each region";
+  };
+  const bool writes_locally = policy.write_quorum == QuorumSize::kLocal;
+  const bool reads_locally = policy.read_quorum == QuorumSize::kLocal;
+  const bool fsync = policy.durability != Durability::kBuffered;
+  const bool has_siblings = policy.conflict == Conflict::kSiblings;
+  PolicyExplanation out;
+  out.pacelc = writes_locally ? (reads_locally ? "PA/EL" : "PA/EC") : "PC/EC";
+  out.during_partition = fmt::format(
+      "reads need {}, and writes {}; others refuse at once{}", owners(policy.read_quorum),
+      owners(policy.write_quorum),
+      !writes_locally ? ""
+      : has_siblings  ? "; of writes to one key in two regions all values are kept"
+                     : "; of writes to one key in two regions the later one wins, by the clocks of "
+                       "the nodes that took them, and the other is lost");
+  out.read_cost = fmt::format(
+      "one round trip to {}{}", owners(policy.read_quorum),
+      reads_locally && writes_locally ? "; may miss the last writes of other regions" : "");
+  out.write_cost =
+      fmt::format("{}one round trip to {}{}", has_siblings ? "one fsync on an owner, then " : "",
+                  owners(policy.write_quorum), fsync ? " and one fsync on each" : "");
+  out.survives = fmt::format(
+      "{}, and the loss of {}",
+      fsync ? "the crash and power loss of all nodes" : "the crash of all nodes' processes",
+      writes_locally ? "a minority of its region's disks; the loss of its region LOSES WHAT HAS "
+                       "NOT LEFT IT YET"
+                     : "all regions but one");
+  return out;
+}
+
 }  // namespace
 
 PolicyExplanation Explain(const Policy& policy) {
   const bool quorum = policy.replication == Replication::kQuorum;
-  PolicyExplanation out = quorum ? ExplainQuorum(policy) : ExplainRaft(policy);
+  PolicyExplanation out = HasRegionalQuorums(policy) ? ExplainRegionalQuorums(policy)
+                          : quorum                   ? ExplainQuorum(policy)
+                                                     : ExplainRaft(policy);
   if (const auto ttl = policy.ttl.value_or(kNeverExpires); ttl > kNeverExpires) {
     out.expiry = fmt::format(
         "a write that names no ttl expires after {}, {}", TtlInWords(ttl),

@@ -23,13 +23,22 @@ std::pair<uint64_t, std::string> PromiseToKeep(const Policy& policy) {
           fmt::format("a write that names no ttl stays for {}", TtlInWords(ttl))};
 }
 
+std::string WhereStored(const Policy& policy) {
+  if (policy.regions.empty()) {
+    return "any node may store it";
+  }
+  return fmt::format("it is stored only in {}{}{}, and its home is {}", RegionsText(policy.regions),
+                     policy.read_replicas.empty() ? "" : " with read replicas in ",
+                     RegionsText(policy.read_replicas), policy.regions.front().name);
+}
+
 // Each guarantee's strength (0 means none) and description, in the same order for all policies.
 std::vector<std::pair<uint64_t, std::string>> PromisesOf(const Policy& policy) {
-  const uint32_t replicas = policy.replicas == 0 ? kReplicasDefault : policy.replicas;
+  const uint32_t replicas = ReplicasOf(policy);
   const uint32_t majority = replicas / 2 + 1;
   const bool quorum = policy.replication == Replication::kQuorum;
-  const uint32_t read = quorum ? OwnersIn(policy.read_quorum, replicas) : majority;
-  const uint32_t write = quorum ? OwnersIn(policy.write_quorum, replicas) : majority;
+  const uint32_t read = quorum ? OwnersIn(policy.read_quorum, policy) : majority;
+  const uint32_t write = quorum ? OwnersIn(policy.write_quorum, policy) : majority;
   const bool sloppy = policy.on_partition == OnPartition::kSloppy;
   const ReadMode mode = policy.read == ReadMode::kDefault ? ReadMode::kLinearizable : policy.read;
   const bool fsync = policy.durability != Durability::kBuffered;
@@ -49,6 +58,8 @@ std::vector<std::pair<uint64_t, std::string>> PromisesOf(const Policy& policy) {
       {quorum ? 1 : 0, "no request waits for an election"},
       {linearizable ? 1 : 0, "keys are linearizable"},
       {newest ? 1 : 0, "a read sees every write that was acknowledged before it began"},
+      {policy.read_quorum == QuorumSize::kLocal ? 1 : 0, "reads wait for no other region"},
+      {policy.write_quorum == QuorumSize::kLocal ? 1 : 0, "writes wait for no other region"},
       {newest                       ? UINT64_MAX
        : mode == ReadMode::kBounded ? UINT64_MAX - bound
                                     : 0,
@@ -77,7 +88,17 @@ std::vector<std::pair<uint64_t, std::string>> PromisesOf(const Policy& policy) {
 
 }  // namespace
 
-uint32_t OwnersIn(QuorumSize size, uint32_t replicas) {
+uint32_t OwnersIn(QuorumSize size, const Policy& policy) {
+  const uint32_t replicas = ReplicasOf(policy);
+  if (size >= QuorumSize::kLocal) {
+    uint32_t local = replicas;
+    uint32_t each = 0;
+    for (const RegionCount& region : policy.regions) {
+      local = std::min(local, (region.replicas / 2) + 1);
+      each += (region.replicas / 2) + 1;
+    }
+    return size == QuorumSize::kLocal ? local : each;
+  }
   if (size == QuorumSize::kDefault || size == QuorumSize::kQuorum) {
     return replicas / 2 + 1;
   }
@@ -88,11 +109,14 @@ bool ReadsSeeAllWrites(const Policy& policy) {
   if (policy.replication != Replication::kQuorum) {
     return policy.read == ReadMode::kDefault || policy.read == ReadMode::kLinearizable;
   }
-  const uint32_t replicas = policy.replicas == 0 ? kReplicasDefault : policy.replicas;
-  const uint32_t write = OwnersIn(policy.write_quorum, replicas);
+  if (HasRegionalQuorums(policy)) {
+    return policy.write_quorum == QuorumSize::kEach && policy.durability != Durability::kBuffered;
+  }
+  const uint32_t replicas = ReplicasOf(policy);
+  const uint32_t write = OwnersIn(policy.write_quorum, policy);
   // Of two writes one after the other on different owners, a clock may keep the first. An owner
   // that does not fsync may have forgotten one.
-  return OwnersIn(policy.read_quorum, replicas) + write > replicas &&
+  return OwnersIn(policy.read_quorum, policy) + write > replicas &&
          (2 * write > replicas || policy.conflict == Conflict::kSiblings) &&
          policy.durability != Durability::kBuffered && policy.on_partition != OnPartition::kSloppy;
 }
@@ -107,6 +131,10 @@ ChangeExplanation ExplainChange(const Policy& from, const Policy& to) {
     } else if (after[i].first < before[i].first) {
       change.lost.push_back(before[i].second);
     }
+  }
+  if (from.regions != to.regions || from.read_replicas != to.read_replicas) {
+    change.gained.push_back(WhereStored(to));
+    change.lost.push_back(WhereStored(from));
   }
   return change;
 }

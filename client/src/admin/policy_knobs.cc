@@ -17,6 +17,25 @@ std::optional<uint64_t> SettingValueOf(const T& member) {
   }
 }
 
+std::vector<RegionCount> RegionsOf(const RegionCounts& wire) {
+  std::vector<RegionCount> regions;
+  for (const kv::v1::RegionCount& region : wire) {
+    regions.push_back({region.name(), region.replicas()});
+  }
+  return regions;
+}
+
+RegionCounts WireOf(const std::vector<RegionCount>& regions) {
+  RegionCounts wire;
+  for (const RegionCount& region : regions) {
+    kv::v1::RegionCount& added = *wire.Add();
+    // Text that is not UTF-8 would make the request unreadable. The node refuses this name instead.
+    added.set_name(IsRegionWord(region.name) ? region.name : "?");
+    added.set_replicas(region.replicas);
+  }
+  return wire;
+}
+
 }  // namespace
 
 void SetKnob(std::string_view name, uint64_t value, PolicyKnobs* knobs) {
@@ -37,7 +56,9 @@ Policy PolicyOf(const kv::v1::KeyspacePolicy& wire) {
       SetKnob(setting.name, value, &knobs);
     }
   }
-  return Altered({}, knobs);
+  return Altered(
+      {.regions = RegionsOf(wire.regions()), .read_replicas = RegionsOf(wire.read_replicas())},
+      knobs);
 }
 
 void ToWire(const Policy& policy, kv::v1::KeyspacePolicy* wire) {
@@ -46,6 +67,20 @@ void ToWire(const Policy& policy, kv::v1::KeyspacePolicy* wire) {
       KeyspaceSettingNamed(name).Set(*value, wire);
     }
   });
+  *wire->mutable_regions() = WireOf(policy.regions);
+  *wire->mutable_read_replicas() = WireOf(policy.read_replicas);
+}
+
+uint32_t ReplicasOf(const Policy& policy) {
+  if (policy.replicas != 0) {
+    return policy.replicas;
+  }
+  return policy.regions.empty() ? kReplicasDefault
+                                : static_cast<uint32_t>(SumOf(WireOf(policy.regions)));
+}
+
+std::string RegionsText(const std::vector<RegionCount>& regions) {
+  return quorate::RegionsText(WireOf(regions));
 }
 
 Policy Altered(const Policy& policy, const PolicyKnobs& knobs) {

@@ -3,7 +3,9 @@
 #define CLIENT_SRC_ADMIN_POLICY_KNOBS_H_
 
 #include <cstdint>
+#include <string>
 #include <string_view>
+#include <vector>
 
 #include "proto/keyspace_settings.h"
 #include "quorate/cluster.h"
@@ -46,8 +48,15 @@ void ToWire(const Policy& policy, kv::v1::KeyspacePolicy* wire);
   return keyspace.change ? keyspace.change->to : keyspace.policy;
 }
 
-// Returns how many of `replicas` owners a quorum of this size needs.
-[[nodiscard]] uint32_t OwnersIn(QuorumSize size, uint32_t replicas);
+[[nodiscard]] inline bool HasRegionalQuorums(const Policy& policy) {
+  return policy.write_quorum >= QuorumSize::kLocal;
+}
+// Returns the number of replicas, with the server's default.
+[[nodiscard]] uint32_t ReplicasOf(const Policy& policy);
+// As in "eu=3,us=1".
+[[nodiscard]] std::string RegionsText(const std::vector<RegionCount>& regions);
+// Returns how many owners a quorum of this size needs. For kLocal that is the fewest in any region.
+[[nodiscard]] uint32_t OwnersIn(QuorumSize size, const Policy& policy);
 // Returns whether a read is guaranteed to see every write that was acknowledged before it began.
 [[nodiscard]] bool ReadsSeeAllWrites(const Policy& policy);
 

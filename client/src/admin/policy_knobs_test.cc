@@ -9,8 +9,12 @@ namespace {
 
 TEST(KeyspaceSettingsTest, EachFieldOfThePolicyHasARow) {
   const auto& fields = *kv::v1::KeyspacePolicy::descriptor();
-  ASSERT_EQ(KeyspaceSettings().size(), static_cast<size_t>(fields.field_count()));
+  constexpr size_t kListsOfRegions = 2;
+  ASSERT_EQ(KeyspaceSettings().size() + kListsOfRegions, static_cast<size_t>(fields.field_count()));
   for (int i = 0; i < fields.field_count(); ++i) {
+    if (fields.field(i)->is_repeated()) {
+      continue;
+    }
     const KeyspaceSetting& setting = KeyspaceSettingNamed(fields.field(i)->name());
     const bool is_in_first_release =
         fields.field(i)->number() <= kv::v1::KeyspacePolicy::kConflictFieldNumber;

@@ -188,12 +188,13 @@ void StartAtomicBatch(std::shared_ptr<CoreParts> parts, const std::string& keysp
 }
 
 BatchCall::BatchCall(std::shared_ptr<CoreParts> parts, std::string keyspace,
-                     BatchOperations operations, MonotonicTime deadline,
+                     BatchOperations operations, MonotonicTime deadline, QuorumSize quorum,
                      Handler<BatchResult> handler)
     : parts_(std::move(parts)),
       keyspace_(std::move(keyspace)),
       operations_(std::move(operations)),
       deadline_(deadline),
+      quorum_(quorum),
       handler_(std::move(handler)) {
   result_.operations.resize(operations_.all().size());
 }
@@ -279,6 +280,7 @@ void BatchCall::Send(std::vector<Part> parts) {
   kv::v1::BatchRequest request;
   auto* const header = request.mutable_header();
   header->set_keyspace(keyspace_);
+  header->set_quorum(static_cast<kv::v1::QuorumSize>(quorum_));
   AttemptHeader common = parts.front().attempt;
   MonotonicTime deadline = parts.front().deadline;
   for (Part& part : parts) {

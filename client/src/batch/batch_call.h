@@ -44,7 +44,7 @@ void StartAtomicBatch(std::shared_ptr<CoreParts> parts, const std::string& keysp
 class BatchCall : public std::enable_shared_from_this<BatchCall> {
  public:
   BatchCall(std::shared_ptr<CoreParts> parts, std::string keyspace, BatchOperations operations,
-            MonotonicTime deadline, Handler<BatchResult> handler);
+            MonotonicTime deadline, QuorumSize quorum, Handler<BatchResult> handler);
 
   // Call this once, when the router knows the keyspace.
   void Start();
@@ -80,6 +80,7 @@ class BatchCall : public std::enable_shared_from_this<BatchCall> {
   const std::string keyspace_;
   const BatchOperations operations_;
   const MonotonicTime deadline_;
+  const QuorumSize quorum_;
   Handler<BatchResult> handler_;
   BatchResult result_;
 

@@ -5,6 +5,7 @@
 
 #include "absl/container/inlined_vector.h"
 #include "common/backoff.h"
+#include "proto/regions.h"
 
 namespace quorate::client {
 namespace {
@@ -33,7 +34,7 @@ void Distances::SetNodes(const kv::v1::GetClusterStateResponse& state) {
     }
     const Node& known = At(node.node_id());
     const std::string& zone = node.zone();
-    const bool in_region = !region_.empty() && zone.substr(0, zone.find('/')) == region_;
+    const bool in_region = !region_.empty() && RegionOfZone(zone) == region_;
     nodes[node.node_id()] =
         known.address == node.address() && known.zone == zone
             ? known

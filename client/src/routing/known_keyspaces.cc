@@ -21,6 +21,9 @@ KnownKeyspaces::Partition PartitionFrom(const kv::v1::PartitionPlacement& placem
   for (const auto& replica : placement.replicas()) {
     partition.nodes.push_back(replica.node_id());
   }
+  for (const auto& replica : placement.read_replicas()) {
+    partition.read_nodes.push_back(replica.node_id());
+  }
   return partition;
 }
 

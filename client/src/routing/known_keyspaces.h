@@ -34,6 +34,7 @@ class KnownKeyspaces {
     uint64_t group = 0;
     uint64_t epoch = 0;
     absl::InlinedVector<uint64_t, 8> nodes;
+    absl::InlinedVector<uint64_t, 2> read_nodes{};
   };
   struct Entry {
     // The epoch of the cluster state that this entry came from.

@@ -75,6 +75,7 @@ Router::Lookup Router::FindKey(const std::string& keyspace, std::string_view key
   route->policy_epoch = entry.policy_epoch;
   route->cluster = cluster_;
   route->nodes = partition.nodes;
+  route->read_nodes = partition.read_nodes;
   route->quorum = entry.quorum;
   route->sloppy = entry.sloppy;
   route->read = entry.read;
@@ -353,6 +354,7 @@ void Router::SortByDistance(Route* route, std::optional<uint64_t> turn) const {
 }
 
 void Router::PreferNearest(Route* route, bool explores) {
+  route->nodes.insert(route->nodes.end(), route->read_nodes.begin(), route->read_nodes.end());
   route->leader_only = false;
   route->nearest = true;
   MutexLock lock(&mutex_);

@@ -38,6 +38,8 @@ struct Route {
   uint64_t cluster = 0;
   // The nodes with a replica, preferred leader first. For a whole keyspace, all nodes.
   absl::InlinedVector<uint64_t, 8> nodes;
+  // The nodes with a read replica, which join `nodes` for a request that needs no leader.
+  absl::InlinedVector<uint64_t, 2> read_nodes{};
   // If false, any of the nodes can serve the request.
   bool leader_only = true;
   // Quorum keyspaces do not deduplicate writes, so none can be retried safely.

@@ -4,6 +4,7 @@
 
 #include "common/address.h"
 #include "fmt/format.h"
+#include "proto/regions.h"
 
 namespace quorate::client {
 namespace {
@@ -102,6 +103,9 @@ bool GrpcCall::Begin(grpc::CompletionQueue* queue, MonotonicTime now, absl::Stat
       }
       if (token_ = node_->token->Current(); token_ != nullptr) {
         context_.AddMetadata("authorization", *token_);
+      }
+      if (!node_->region.empty()) {
+        context_.AddMetadata(kRegionMetadata, node_->region);
       }
       Start(queue);
       return true;

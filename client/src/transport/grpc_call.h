@@ -31,6 +31,7 @@ struct GrpcNode {
   MonotonicTime created_at;
   ConnectionProbes* probes = nullptr;  // owned by the transport
   TokenFile* token = nullptr;          // likewise
+  std::string region;                  // the client's; may be empty
   std::shared_ptr<grpc::Channel> channel;
   std::unique_ptr<kv::v1::KeyValue::Stub> key_value;
   std::shared_ptr<GrpcPipeline> pipeline;

@@ -6,6 +6,7 @@
 #include "client/src/transport/grpc_error.h"
 #include "common/burst.h"
 #include "proto/error_detail.h"
+#include "proto/regions.h"
 
 namespace quorate::client {
 namespace {
@@ -35,11 +36,13 @@ size_t OperationsInMessage(size_t open, const kv::v1::PipelineOperation& first) 
 }  // namespace
 
 GrpcPipeline::GrpcPipeline(const Clock* clock, grpc::CompletionQueue* queue,
-                           std::shared_ptr<grpc::Channel> channel, TokenFile* token)
+                           std::shared_ptr<grpc::Channel> channel, TokenFile* token,
+                           std::string region)
     : clock_(clock),
       queue_(queue),
       channel_(std::move(channel)),
       token_(token),
+      region_(std::move(region)),
       stub_(kv::v1::KeyValue::NewStub(channel_)) {}
 
 GrpcPipeline::~GrpcPipeline() = default;
@@ -124,6 +127,9 @@ void GrpcPipeline::OpenStream(TokenFile::Header token) {
   stream_ = std::make_unique<Stream>();
   if (token != nullptr) {
     stream_->context.AddMetadata("authorization", *token);
+  }
+  if (!region_.empty()) {
+    stream_->context.AddMetadata(kRegionMetadata, region_);
   }
   stream_->token = std::move(token);
   // Prepared first: the event of a call that is started may come before its reader is returned.

@@ -9,6 +9,7 @@
 #include <deque>
 #include <memory>
 #include <optional>
+#include <string>
 #include <utility>
 #include <vector>
 
@@ -38,7 +39,8 @@ class GrpcPipeline final : public std::enable_shared_from_this<GrpcPipeline> {
 
   // Create it with std::make_shared. The pointers must outlive its events; `token` may be null.
   GrpcPipeline(const Clock* clock, grpc::CompletionQueue* queue,
-               std::shared_ptr<grpc::Channel> channel, TokenFile* token = nullptr);
+               std::shared_ptr<grpc::Channel> channel, TokenFile* token = nullptr,
+               std::string region = "");
   ~GrpcPipeline();
   GrpcPipeline(const GrpcPipeline&) = delete;
   GrpcPipeline& operator=(const GrpcPipeline&) = delete;
@@ -104,6 +106,7 @@ class GrpcPipeline final : public std::enable_shared_from_this<GrpcPipeline> {
   grpc::CompletionQueue* const queue_;
   const std::shared_ptr<grpc::Channel> channel_;
   TokenFile* const token_;
+  const std::string region_;  // the client's; may be empty
   const std::unique_ptr<kv::v1::KeyValue::Stub> stub_;
   Event started_{this, &GrpcPipeline::OnStarted};
   Event read_{this, &GrpcPipeline::OnRead};

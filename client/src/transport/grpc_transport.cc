@@ -18,6 +18,7 @@
 #include "common/mutex.h"
 #include "common/tls/grpc_dial.h"
 #include "proto/key_value_methods.h"
+#include "proto/regions.h"
 
 namespace quorate::client {
 namespace {
@@ -89,9 +90,12 @@ bool IsQuorumWrite(const Request& request) {
 
 class Impl final : public GrpcTransport {
  public:
-  Impl(const Clock* clock, Executor* poller, const TlsPaths& tls, const std::string& token_file)
+  Impl(const Clock* clock, Executor* poller, const TlsPaths& tls, const std::string& token_file,
+       const std::string& region)
       : clock_(clock),
         token_(clock, token_file),
+        // No keyspace can name any other, and gRPC would abort on some.
+        region_(IsRegionWord(region) ? region : ""),
         dial_(GrpcDial::Following(tls)),
         probes_(clock, SourceOf(tls, clock)) {
     poller->Post([this] { Poll(); });
@@ -172,6 +176,7 @@ class Impl final : public GrpcTransport {
 
   const Clock* const clock_;
   TokenFile token_;
+  const std::string region_;
   const GrpcDial dial_;
   ConnectionProbes probes_;
   grpc::CompletionQueue queue_;
@@ -199,9 +204,10 @@ std::shared_ptr<GrpcNode> Impl::NodeAt(const std::string& address, const std::st
   node->created_at = clock_->Now();
   node->probes = &probes_;
   node->token = &token_;
+  node->region = region_;
   node->channel = dial_.ChannelTo(address, ChannelArgs(dial_, address));
   node->key_value = kv::v1::KeyValue::NewStub(node->channel);
-  node->pipeline = std::make_shared<GrpcPipeline>(clock_, &queue_, node->channel, &token_);
+  node->pipeline = std::make_shared<GrpcPipeline>(clock_, &queue_, node->channel, &token_, region_);
   MutexLock lock(&mutex_);
   return nodes_.try_emplace(name, std::move(node)).first->second;
 }
@@ -269,8 +275,9 @@ void Impl::Shutdown() {
 
 std::unique_ptr<GrpcTransport> GrpcTransport::Create(const Clock* clock, Executor* poller,
                                                      const TlsPaths& tls,
-                                                     const std::string& token_file) {
-  return std::make_unique<Impl>(clock, poller, tls, token_file);
+                                                     const std::string& token_file,
+                                                     const std::string& region) {
+  return std::make_unique<Impl>(clock, poller, tls, token_file, region);
 }
 
 }  // namespace quorate::client

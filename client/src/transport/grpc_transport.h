@@ -20,10 +20,11 @@ namespace quorate::client {
 // costs more than an answer).
 class GrpcTransport : public Transport {
  public:
-  // `clock` and `poller` outlive the transport. `tls` empty: plaintext.
+  // `clock` and `poller` outlive the transport. `tls` empty: plaintext. Each call names `region`.
   static std::unique_ptr<GrpcTransport> Create(const Clock* clock, Executor* poller,
                                                const TlsPaths& tls = {},
-                                               const std::string& token_file = "");
+                                               const std::string& token_file = "",
+                                               const std::string& region = "");
 
   // Cancels all requests, waits until each has been answered, and refuses new ones (never sent).
   // Not from an answer. Idempotent. Must come before the destructor.

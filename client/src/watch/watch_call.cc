@@ -241,6 +241,8 @@ Router::Lookup WatchCall::FindRoute(Route* route) const {
       parts_->router->FindKey(keyspace, key, &partition) == Router::Lookup::kFound) {
     // Its replicas first, in the same order for all clients in one place: the one that is asked
     // remembers the changes.
+    partition.nodes.insert(partition.nodes.end(), partition.read_nodes.begin(),
+                           partition.read_nodes.end());
     parts_->router->SortByDistance(&partition);
     route->nodes.insert(route->nodes.begin(), partition.nodes.begin(), partition.nodes.end());
     route->group = partition.group;

@@ -89,6 +89,26 @@ void PlacementController::FinishMove(const internal::v1::MembershipSettled& sett
                        });
 }
 
+std::set<uint64_t> PlacementController::FilledReadReplicas() const {
+  std::set<uint64_t> filled;
+  const auto view = parts_.view->Get();
+  const auto names_any = [](const kv::v1::Keyspace& keyspace) {
+    return !keyspace.policy().read_replicas().empty();
+  };
+  if (view == nullptr || std::ranges::none_of(view->state().keyspaces(), names_any)) {
+    return filled;
+  }
+  for (const ReplicaStats& replica : parts_.host->Stats().replicas) {
+    const auto* const placement = view->group(replica.group.value()).placement;
+    const kv::v1::ReplicaRef* const own =
+        placement == nullptr ? nullptr : ReplicaOn(view->self(), placement->read_replicas());
+    if (own != nullptr && replica.applied_index != 0) {
+      filled.insert(own->incarnation());
+    }
+  }
+  return filled;
+}
+
 void PlacementController::ReportDamage() {
   internal::v1::Envelope envelope;
   internal::v1::DamageReport& report = *envelope.mutable_damage_report();
@@ -104,6 +124,8 @@ void PlacementController::ReportDamage() {
     const std::set<uint64_t>& replicas = parts_.gauge->without_room();
     report.mutable_without_room()->Assign(replicas.begin(), replicas.end());
   }
+  const std::set<uint64_t> filled = FilledReadReplicas();
+  report.mutable_filled_read_replicas()->Assign(filled.begin(), filled.end());
   const NodeId leader = parts_.meta->leader();
   const auto sizes = parts_.gauge == nullptr ? nullptr : parts_.gauge->sizes();
   if (sizes != nullptr && (sizes != sizes_sent_ || leader != sizes_sent_to_)) {
@@ -121,6 +143,7 @@ void PlacementController::OnDamageReport(const internal::v1::Envelope& envelope)
         .incarnations = {report.incarnations().begin(), report.incarnations().end()},
         .silent = {report.silent().begin(), report.silent().end()},
         .without_room = {report.without_room().begin(), report.without_room().end()},
+        .filled = {report.filled_read_replicas().begin(), report.filled_read_replicas().end()},
         .complete = report.complete(),
         .boot = envelope.boot(),
         .heard = clock_->Now()};
@@ -154,11 +177,13 @@ NodeObservations PlacementController::Observe(const ClusterView& view) {
       observed[node_id].damaged = damage->second.incarnations;
       observed[node_id].silent = damage->second.silent;
       observed[node_id].without_room = damage->second.without_room;
+      observed[node_id].filled = damage->second.filled;
       observed[node_id].reported =
           damage->second.complete && now - damage->second.heard <= 2 * timing_.heartbeat_interval;
     }
   }
   observed[view.self()].reported = OthersAreSound(*parts_.host);
+  observed[view.self()].filled = FilledReadReplicas();
   for (const auto& [replica, silent] : parts_.host->Damaged()) {
     observed[view.self()].damaged.insert(replica.value());
     if (silent) {

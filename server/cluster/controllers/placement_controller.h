@@ -94,6 +94,7 @@ class PlacementController {
     std::set<uint64_t> incarnations;
     std::set<uint64_t> silent;
     std::set<uint64_t> without_room;
+    std::set<uint64_t> filled;
     bool complete = false;
     uint64_t boot = 0;
     MonotonicTime heard;
@@ -112,6 +113,7 @@ class PlacementController {
         std::make_shared<const std::vector<BlockedPartition>>();
   };
 
+  [[nodiscard]] std::set<uint64_t> FilledReadReplicas() const;
   [[nodiscard]] NodeObservations Observe(const ClusterView& view);
   [[nodiscard]] bool AwaitsSizes(const ClusterView& view, const NodeObservations& observed) const;
   [[nodiscard]] bool CanSkipPass(const ClusterView* view, const NodeObservations& observed) const;

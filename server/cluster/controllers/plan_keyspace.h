@@ -13,7 +13,7 @@
 namespace quorate {
 
 // Places a new keyspace with a complete policy on the view's nodes, leaving its ids unassigned.
-// Returns INVALID_FIELD if there are fewer nodes than replicas.
+// Returns INVALID_FIELD if the cluster or a region has fewer nodes than replicas.
 // - Drained nodes get no replicas. Dead nodes and failed stores do only if too few nodes are live.
 // - A node that just joined counts as live. So does a single node that has been silent for under a
 //   minute, unless partitions need all their replicas.

@@ -232,7 +232,7 @@ void PeerMessenger::SendFilled(NodeId node_id, const std::string& address, Envel
   }
   // Heartbeats keep trying the direct link, and so find out when it is mended.
   if (relay.IsZero() || is_heartbeat) {
-    network_->SendOn(connection, address, std::move(bytes));
+    SendOn(connection, node_id, address, std::move(bytes));
   }
   if (is_heartbeat) {
     envelope.clear_heartbeat();
@@ -253,7 +253,21 @@ void PeerMessenger::SendRelayed(NodeId next, internal::v1::Relayed relayed) {
   }
   Envelope envelope;
   *envelope.mutable_relayed() = std::move(relayed);
-  network_->SendOn(connection, address, Seal(next, envelope));
+  SendOn(connection, next, address, Seal(next, envelope));
+}
+
+void PeerMessenger::SendOn(PeerConnection connection, NodeId node_id, const std::string& address,
+                           std::string bytes) {
+  {
+    const MutexLock lock(&mutex_);
+    sent_bytes_[node_id] += bytes.size();
+  }
+  network_->SendOn(connection, address, std::move(bytes));
+}
+
+std::map<NodeId, uint64_t> PeerMessenger::sent_bytes() const {
+  const MutexLock lock(&mutex_);
+  return sent_bytes_;
 }
 
 std::optional<Envelope> PeerMessenger::Open(const std::string& bytes) {

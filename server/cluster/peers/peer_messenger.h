@@ -2,6 +2,7 @@
 #define SERVER_CLUSTER_PEERS_PEER_MESSENGER_H_
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <set>
 #include <string>
@@ -116,6 +117,8 @@ class PeerMessenger : public ReplicaTransport {
   [[nodiscard]] uint64_t dropped() const;
   // Counts envelopes with a bad checksum.
   [[nodiscard]] uint64_t damaged() const;
+  // Returns the bytes of the envelopes that were handed to the link to each member.
+  [[nodiscard]] std::map<NodeId, uint64_t> sent_bytes() const;
 
  private:
   void SendFilled(NodeId node_id, const std::string& address, internal::v1::Envelope& envelope);
@@ -124,6 +127,8 @@ class PeerMessenger : public ReplicaTransport {
   // Returns the envelope if it is sound and admitted.
   [[nodiscard]] std::optional<internal::v1::Envelope> Open(const std::string& bytes);
   void SendRelayed(NodeId next, internal::v1::Relayed relayed);
+  void SendOn(PeerConnection connection, NodeId node_id, const std::string& address,
+              std::string bytes);
   void Deliver(internal::v1::Envelope envelope, bool is_direct);
   // Returns whether to deliver the envelope. Strips Raft messages that the sender may not send.
   [[nodiscard]] bool Admit(internal::v1::Envelope& envelope);
@@ -141,6 +146,7 @@ class PeerMessenger : public ReplicaTransport {
   PeerSelf self_ ABSL_GUARDED_BY(mutex_);
   uint64_t dropped_ ABSL_GUARDED_BY(mutex_) = 0;
   uint64_t damaged_ ABSL_GUARDED_BY(mutex_) = 0;
+  std::map<NodeId, uint64_t> sent_bytes_ ABSL_GUARDED_BY(mutex_);
   // Senders and reasons that are in the log already; bounded.
   std::set<std::string> logged_ ABSL_GUARDED_BY(mutex_);
 };

@@ -22,11 +22,23 @@ void MarkFixedAndMoving(const kv::v1::Keyspace& keyspace, const NodeConditions& 
   const bool would_restart_copy = IsCopyTarget(keyspace) && IsQuorum(keyspace);
   for (const kv::v1::PartitionPlacement& placement : keyspace.partitions()) {
     const uint32_t partition = placement.partition();
+    const auto has_settled_read_replica = [&](NodeId node) {
+      return is_settled(*ReplicaOn(node, placement.read_replicas()));
+    };
     if (placement.pinned() || would_restart_copy ||
         placed->partitions[partition].size() != placed->replicas ||
         !std::ranges::all_of(placement.replicas(), is_settled) ||
-        !std::ranges::all_of(placement.coming(), is_settled)) {
+        !std::ranges::all_of(placement.coming(), is_settled) ||
+        (placed->of_read_replicas &&
+         !std::ranges::all_of(placed->partitions[partition], has_settled_read_replica))) {
       placed->fixed.insert(partition);
+    } else if (placed->of_read_replicas) {
+      for (const kv::v1::ReplicaRef& replica : placement.read_replicas()) {
+        if (SuccessorOf(replica, placement) != nullptr) {
+          placed->moving.insert(partition);
+          emptying->emplace(replica.node_id());
+        }
+      }
     } else if (!placement.coming().empty()) {
       placed->moving.insert(partition);
       const std::vector<NodeId> leaving = NodesLeaving(placement);
@@ -95,8 +107,10 @@ BalancePlan BalancePlanFor(const internal::v1::ClusterState& state,
   std::vector<PlacedKeyspace> keyspaces;
   std::set<NodeId> emptying;
   for (const kv::v1::Keyspace& keyspace : state.keyspaces()) {
-    keyspaces.push_back(AsPlaced(keyspace, nodes, disks));
-    MarkFixedAndMoving(keyspace, nodes, &keyspaces.back(), &emptying);
+    for (PlacedKeyspace& part : AsPlaced(keyspace, nodes, disks)) {
+      MarkFixedAndMoving(keyspace, nodes, &part, &emptying);
+      keyspaces.push_back(std::move(part));
+    }
   }
   const std::vector<NodeId> awaited = AwaitedNodesOf(state, observed);
   std::vector<FleetNode> fleet;

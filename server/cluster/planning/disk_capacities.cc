@@ -102,6 +102,12 @@ void DiskCapacities::Count(const kv::v1::PartitionPlacement& placement,
       add_rest(coming);
     }
   }
+  // Their sizes are reported seconds after they are filled.
+  for (const kv::v1::ReplicaRef& replica : placement.read_replicas()) {
+    if (!nodes.IsFilled(replica) || nodes.BytesOf(replica).value_or(0) == 0) {
+      add_rest(replica);
+    }
+  }
 }
 
 void DiskCapacities::Add(NodeId node, int64_t bytes) {

@@ -24,7 +24,15 @@ constexpr uint64_t kDiskBytesPerKeptByteMax = 1000;
 // Returns whether the node could take a replica of the partition, given enough space.
 bool IsSpare(NodeId node, const NodeConditions& nodes,
              const kv::v1::PartitionPlacement& placement) {
-  return !nodes.IsDrained(node) && ReplicaOn(node, placement.replicas()) == nullptr;
+  const auto leaves_its_region = [&](const kv::v1::ReplicaRef& replica) {
+    return nodes.IsDrained(replica) && nodes.RegionOf(replica) == nodes.RegionOf(node);
+  };
+  return !nodes.IsDrained(node) && ReplicaOn(node, placement.replicas()) == nullptr &&
+         (FindGroupPlace(nodes.state(), placement.group_id())
+              .keyspace->policy()
+              .regions()
+              .empty() ||
+          std::ranges::any_of(placement.replicas(), leaves_its_region));
 }
 
 bool HasNodeToMoveTo(const ClusterView& view, const NodeConditions& nodes,

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <limits>
+#include <set>
 
 #include "fmt/format.h"
 #include "server/cluster/state/cluster_state_moves.h"
@@ -45,10 +46,10 @@ std::vector<NodeId> NodesWithout(const Replicas& replicas, const Predicate& is_w
   return nodes;
 }
 
-std::string WhyNoMajority(const Replicas& replicas, const Replicas& coming,
+std::string WhyNoMajority(const Replicas& replicas, const PartitionPlacement& moving,
                           const NodeConditions& nodes) {
   const std::vector<NodeId> missing = NodesWithout(replicas, [&](const ReplicaRef& replica) {
-    return nodes.Votes(replica) && !IsRebuilt(replica, coming);
+    return nodes.Votes(replica) && !IsRebuilt(replica, moving.coming());
   });
   if (missing.size() * 2 < static_cast<size_t>(replicas.size())) {
     return "";
@@ -56,6 +57,12 @@ std::string WhyNoMajority(const Replicas& replicas, const Replicas& coming,
   const bool any_left =
       std::any_of(replicas.begin(), replicas.end(),
                   [&nodes](const ReplicaRef& replica) { return !nodes.IsRemoved(replica); });
+  if (!any_left && !moving.read_replicas().empty()) {
+    return fmt::format(
+        "all its voters were on {}, removed since: kvctl cluster recover --all goes on from a read "
+        "replica",
+        NamesOf(missing));
+  }
   if (!any_left) {
     return fmt::format(
         "all its replicas were on {}, removed since: what they held is lost, and kvctl "
@@ -69,26 +76,32 @@ std::string WhyNoMajority(const Replicas& replicas, const Replicas& coming,
 
 std::string WhyTooFewOwners(const Keyspace& keyspace, const PartitionPlacement& moving,
                             const NodeConditions& nodes) {
-  size_t left = 0;
-  size_t readable = 0;
-  size_t refusing = 0;
-  for (const ReplicaRef& owner : moving.replicas()) {
-    left += nodes.IsRemoved(owner) ? 0 : 1;
-    readable += nodes.IsFit(owner) ? 1 : 0;
-    // A damaged owner rejects all requests, so it counts too.
-    refusing += nodes.ObservationOf(owner).IsAvailable() ? 1 : 0;
+  std::set<uint64_t> too_few;
+  for (const FormerOwnersNeeded& needed : FormerOwnersNeededBy(nodes.state(), keyspace, moving)) {
+    size_t readable = 0;
+    size_t refusing = 0;
+    for (const ReplicaRef& owner : moving.replicas()) {
+      if (needed.among.contains(owner.incarnation())) {
+        readable += nodes.IsFit(owner) ? 1 : 0;
+        // A damaged owner rejects all requests, so it counts too.
+        refusing += nodes.ObservationOf(owner).IsAvailable() ? 1 : 0;
+      }
+    }
+    if (readable < needed.to_read || refusing < needed.to_refuse) {
+      too_few.insert(needed.among.begin(), needed.among.end());
+    }
   }
-  const FormerOwnersNeeded needed = FormerOwnersNeededBy(keyspace, moving, left);
   const ReplicaRef* const leaving = LeavingBufferedOwner(keyspace, moving);
   const bool awaits_leaving =
       leaving != nullptr && !nodes.IsFit(*leaving) &&
       (nodes.ObservationOf(*leaving).replaced || (!nodes.IsDrained(*leaving) && !moving.pinned()));
-  if (readable >= needed.to_read && refusing >= needed.to_refuse && !awaits_leaving) {
+  if (too_few.empty() && !awaits_leaving) {
     return "";
   }
-  const std::vector<NodeId> missing = NodesWithout(
-      moving.replicas(),
-      [&nodes](const ReplicaRef& owner) { return nodes.IsFit(owner) || nodes.IsRemoved(owner); });
+  const std::vector<NodeId> missing = NodesWithout(moving.replicas(), [&](const ReplicaRef& owner) {
+    return nodes.IsFit(owner) || nodes.IsRemoved(owner) ||
+           (!awaits_leaving && !too_few.contains(owner.incarnation()));
+  });
   return fmt::format(
       "acknowledged writes may be on {} alone: bring it back intact, or remove it (kvctl node "
       "remove)",
@@ -149,9 +162,9 @@ std::string WhyMoveCannotEnd(const Keyspace* keyspace, const PartitionPlacement&
   }
   // The state does not say which configuration the group's log has reached. So even a cancelled
   // move must have both majorities, although it may need only one.
-  std::string why = WhyNoMajority(moving.coming(), moving.coming(), nodes);
+  std::string why = WhyNoMajority(moving.coming(), moving, nodes);
   if (why.empty()) {
-    why = WhyNoMajority(moving.replicas(), moving.coming(), nodes);
+    why = WhyNoMajority(moving.replicas(), moving, nodes);
   }
   const bool only_leave =
       std::all_of(moving.coming().begin(), moving.coming().end(),

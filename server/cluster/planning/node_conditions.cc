@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "proto/regions.h"
+
 namespace quorate {
 namespace {
 
@@ -13,7 +15,8 @@ const NodeObservation& Unseen() {
 }  // namespace
 
 NodeConditions::NodeConditions(const internal::v1::ClusterState& state,
-                               const NodeObservations& observed) {
+                               const NodeObservations& observed)
+    : state_(state) {
   for (const internal::v1::NodeRecord& record : state.nodes()) {
     const NodeId node(record.node().node_id());
     const auto seen = observed.find(node);
@@ -21,7 +24,8 @@ NodeConditions::NodeConditions(const internal::v1::ClusterState& state,
     nodes_[node] = {
         .seen = &observation,
         .drained = record.node().drained() || record.node().removed() || observation.replaced,
-        .removed = record.node().removed()};
+        .removed = record.node().removed(),
+        .region = RegionOfZone(record.node().zone())};
   }
 }
 
@@ -47,11 +51,16 @@ uint64_t NodeConditions::BytesOf(const kv::v1::PartitionPlacement& placement) co
   return bytes;
 }
 
+bool NodeConditions::IsInRegions(NodeId node, const kv::v1::KeyspacePolicy& policy) const {
+  return policy.regions().empty() || ReplicasIn(policy.regions(), RegionOf(node)) != 0;
+}
+
 std::set<NodeId> NodeConditions::FreeFor(
+    const kv::v1::KeyspacePolicy& policy,
     const google::protobuf::RepeatedPtrField<kv::v1::ReplicaRef>& replicas) const {
   std::set<NodeId> free;
   for (const auto& [node, condition] : nodes_) {
-    if (condition.seen->IsAvailable() && !condition.drained) {
+    if (condition.seen->IsAvailable() && !condition.drained && IsInRegions(node, policy)) {
       free.insert(node);
     }
   }

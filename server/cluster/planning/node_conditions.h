@@ -7,6 +7,7 @@
 #include <memory>
 #include <optional>
 #include <set>
+#include <string_view>
 
 #include "absl/container/flat_hash_map.h"
 #include "internal/v1/cluster_state.pb.h"
@@ -29,6 +30,8 @@ struct NodeObservation {
   std::set<uint64_t> silent{};
   // Those that are not damaged, but need a snapshot for which its disk has no room.
   std::set<uint64_t> without_room{};
+  // Its read replicas that have their data.
+  std::set<uint64_t> filled{};
   // The node recently reported on all its replicas, so those not in `damaged` are healthy.
   bool reported = false;
   ReportedDisk disk{};
@@ -56,11 +59,12 @@ struct NodeObservation {
 using NodeObservations = std::map<NodeId, NodeObservation>;
 
 // Combines each node's observation with its drained and removed flags, for one planning pass. The
-// observations must outlive this object. Thread-safe.
+// state and the observations must outlive this object. Thread-safe.
 class NodeConditions {
  public:
   NodeConditions(const internal::v1::ClusterState& state, const NodeObservations& observed);
 
+  [[nodiscard]] const internal::v1::ClusterState& state() const { return state_; }
   [[nodiscard]] const NodeObservation& ObservationOf(NodeId node) const { return *Of(node).seen; }
   [[nodiscard]] const NodeObservation& ObservationOf(const kv::v1::ReplicaRef& replica) const {
     return ObservationOf(NodeId(replica.node_id()));
@@ -80,8 +84,17 @@ class NodeConditions {
   // Returns the size of the partition's largest known replica.
   [[nodiscard]] uint64_t BytesOf(const kv::v1::PartitionPlacement& placement) const;
 
-  // Returns the available, undrained nodes that hold none of `replicas`. Ignores disk space.
+  [[nodiscard]] std::string_view RegionOf(NodeId node) const { return Of(node).region; }
+  [[nodiscard]] std::string_view RegionOf(const kv::v1::ReplicaRef& replica) const {
+    return RegionOf(NodeId(replica.node_id()));
+  }
+  // Returns whether a keyspace with this policy may have a voter, an owner or a hint on the node.
+  [[nodiscard]] bool IsInRegions(NodeId node, const kv::v1::KeyspacePolicy& policy) const;
+
+  // Returns the available, undrained nodes of the policy's regions that hold none of `replicas`.
+  // Ignores disk space.
   [[nodiscard]] std::set<NodeId> FreeFor(
+      const kv::v1::KeyspacePolicy& policy,
       const google::protobuf::RepeatedPtrField<kv::v1::ReplicaRef>& replicas) const;
 
   [[nodiscard]] bool IsDamaged(const kv::v1::ReplicaRef& replica) const {
@@ -95,6 +108,9 @@ class NodeConditions {
   [[nodiscard]] bool IsSound(const kv::v1::ReplicaRef& replica) const {
     return IsFit(replica) && ObservationOf(replica).reported;
   }
+  [[nodiscard]] bool IsFilled(const kv::v1::ReplicaRef& read_replica) const {
+    return ObservationOf(read_replica).filled.contains(read_replica.incarnation());
+  }
   // Returns whether the replica takes part in its group, even if some value is damaged.
   [[nodiscard]] bool Votes(const kv::v1::ReplicaRef& replica) const {
     return ObservationOf(replica).IsAvailable() &&
@@ -106,10 +122,12 @@ class NodeConditions {
     const NodeObservation* seen = nullptr;  // never null
     bool drained = false;
     bool removed = false;
+    std::string_view region{};
   };
 
   [[nodiscard]] const Condition& Of(NodeId node) const;
 
+  const internal::v1::ClusterState& state_;
   absl::flat_hash_map<NodeId, Condition> nodes_;
 };
 

@@ -91,7 +91,7 @@ void NodeTimers::MarkReplaced(const internal::v1::ClusterState& state, Monotonic
     }
     // Replacing an empty node moves nothing. Without this, one that an earlier meta leader replaced
     // would count for the number of voters again.
-    seen.replaced = (seen.IsLost() && !holders_.contains(node)) ||
+    seen.replaced = (seen.IsLost() && !holders_.contains(node) && !HoldsReadReplica(state, node)) ||
                     (now - *since >= ReplaceAfter(state) && !*too_many);
     seen.gone = seen.gone || (seen.replaced && !seen.alive);
   }

@@ -11,6 +11,7 @@
 #include "server/cluster/planning/disk_capacities.h"
 #include "server/cluster/planning/meta_step.h"
 #include "server/cluster/planning/move_end.h"
+#include "server/cluster/planning/read_replicas.h"
 #include "server/cluster/planning/rebuilds.h"
 #include "server/cluster/planning/rebuilds_for_space.h"
 #include "server/cluster/planning/replacements.h"
@@ -37,6 +38,12 @@ std::vector<ReplicaRef> AllOnlyIn(const Replicas& a, const Replicas& b) {
     }
   }
   return only;
+}
+
+// Returns whether the voters have a majority, without which no read replica is filled.
+bool IsServed(const PartitionPlacement& placement, const NodeConditions& nodes) {
+  const auto votes = [&nodes](const ReplicaRef& replica) { return nodes.Votes(replica); };
+  return 2 * std::ranges::count_if(placement.replicas(), votes) > placement.replicas_size();
 }
 
 // Rates the least healthy replica from 0 (unavailable) to 3 (fit). An empty list rates 3.
@@ -84,7 +91,7 @@ bool ShouldCancel(const Keyspace* keyspace, const PartitionPlacement& move,
   // partition's survivor. So cancel only if another move could then begin.
   if (leaving.empty() && keyspace != nullptr &&
       static_cast<uint32_t>(move.replicas_size()) < keyspace->policy().replicas()) {
-    std::set<NodeId> free = nodes.FreeFor(move.replicas());
+    std::set<NodeId> free = nodes.FreeFor(keyspace->policy(), move.replicas());
     // Incoming replicas already have their space reserved.
     std::erase_if(free, [&](NodeId node) {
       return disks.FitOn(node, move.group_id()) == DiskFit::kNone &&
@@ -130,11 +137,17 @@ class ReconcilePass {
       if (placement.coming_size() > 0) {
         AddOpen(keyspace, placement);
       }
+      for (const ReplicaRef& replica : placement.read_replicas()) {
+        if (!nodes_.IsFilled(replica) && IsServed(placement, nodes_)) {
+          steps_.CountFilling(NodeId(replica.node_id()));
+        }
+      }
     });
     AddRebuilds();
     AddMetaStep();
     const bool balances = WhyNotBalancing(state_, observed_, replacements_).empty();
     AddReplacements();
+    AddReadReplicas();
     if (balances) {
       AddBalancing();
     }
@@ -249,6 +262,15 @@ class ReconcilePass {
     }
   }
 
+  void AddReadReplicas() {
+    for (ReadReplicaStep& step : ReadReplicaStepsFor(nodes_, disks_)) {
+      if (step.change) {
+        steps_.ChangeReadReplica(*std::move(step.change));
+      }
+      MarkBlocked(step.keyspace, *step.placement, std::move(step.why_not));
+    }
+  }
+
   void AddBalancing() {
     std::map<uint64_t, const Keyspace*> keyspaces;
     for (const Keyspace& keyspace : state_.keyspaces()) {
@@ -259,10 +281,17 @@ class ReconcilePass {
     };
     const BalancePlan plan = BalancePlanFor(state_, observed_, disks_);
     for (const ReplicaMove& move : plan.ready) {
-      if (!steps_.IsBelowMoveLimit({move.from, move.to}, kBalanceMovesPerNodeMax)) {
+      const PartitionPlacement& placement = placement_of(move);
+      if (!steps_.IsBelowMoveLimit({move.from, move.to}, kBalanceMovesPerNodeMax) ||
+          HoldsReplica(move.to, placement)) {
         continue;
       }
-      const PartitionPlacement& placement = placement_of(move);
+      if (move.of_read_replica) {
+        if (auto change = AddReadReplica(placement, move.from, move.to, nodes_)) {
+          steps_.ChangeReadReplica(*std::move(change), kBalanceMovesPerNodeMax);
+        }
+        continue;
+      }
       internal::v1::BeginMove begin;
       begin.set_group_id(placement.group_id());
       begin.set_placement_epoch(placement.epoch());

@@ -3,15 +3,16 @@
 #include <algorithm>
 #include <cstdint>
 #include <map>
+#include <string_view>
 #include <tuple>
 #include <utility>
 
+#include "fmt/format.h"
 #include "proto/keyspace_kind.h"
 #include "server/cluster/planning/move_end.h"
 #include "server/cluster/state/cluster_state_moves.h"
 #include "server/cluster/state/keyspace_policy.h"
 #include "server/cluster/state/state_lookup.h"
-#include "server/placement/replacement_planner.h"
 
 namespace quorate {
 namespace {
@@ -22,37 +23,6 @@ using kv::v1::Keyspace;
 using kv::v1::PartitionPlacement;
 using kv::v1::ReplicaRef;
 
-// What the planner says of one partition.
-struct Need {
-  std::vector<NodeId> lacking{};                     // nodes for replicas that it lacks
-  std::vector<std::pair<NodeId, NodeId>> leaving{};  // from a drained node to another one
-  std::optional<ReplicaMove> spread{};
-  std::vector<NodeId> surplus{};
-  std::string why_unplaced{};
-};
-using Needs = std::map<std::pair<uint64_t /*keyspace*/, uint32_t /*partition*/>, Need>;
-
-Needs NeedsIn(ReplacementPlan plan) {
-  Needs needs;
-  for (const PlannedReplacement& planned : plan.replacements) {
-    const ReplicaMove& move = planned.move;
-    Need& need = needs[{move.keyspace_id, move.partition}];
-    if (planned.reason == MoveReason::kLacks) {
-      need.lacking.push_back(move.to);
-    } else if (planned.reason == MoveReason::kLeaves) {
-      need.leaving.emplace_back(move.from, move.to);
-    } else if (planned.reason == MoveReason::kSurplus) {
-      need.surplus.push_back(move.from);
-    } else {
-      need.spread = move;
-    }
-  }
-  for (Unplaced& unplaced : plan.unplaced) {
-    needs[{unplaced.keyspace_id, unplaced.partition}].why_unplaced = std::move(unplaced.why);
-  }
-  return needs;
-}
-
 // Chooses the next move for one partition.
 class MoveChooser {
  public:
@@ -60,30 +30,60 @@ class MoveChooser {
               const NodeConditions& nodes)
       : nodes_(nodes), result_{.keyspace = &keyspace, .placement = &placement} {}
 
-  Replacement Choose(const Need& need) {
+  Replacement Choose(const ReplicaNeed& need) {
     if (result_.placement->coming_size() > 0) {
       ReplaceIncoming(need);
-    } else if (!need.surplus.empty()) {
-      Shrink(need.surplus);
-    } else if (need.spread) {
-      Spread(*need.spread);
     } else {
-      Fill(need);
-      if (!result_.begin) {
-        Drain(need);
+      // Each region of a keyspace may need something else. The first move that can begin does.
+      for (const auto move : {&MoveChooser::Fill, &MoveChooser::Relocate, &MoveChooser::Shrink,
+                              &MoveChooser::Drain, &MoveChooser::Spread}) {
+        if (!result_.begin) {
+          (this->*move)(need);
+        }
       }
     }
     if (!result_.begin && result_.why_not.empty()) {
       result_.why_not = need.why_unplaced;
     }
     result_.copies = need.lacking.size() + need.leaving.size();
-    const auto& replicas = result_.placement->replicas();
-    const auto is_fit = [this](const ReplicaRef& replica) { return nodes_.IsFit(replica); };
-    result_.has_majority = 2 * std::ranges::count_if(replicas, is_fit) > replicas.size();
+    result_.has_majority = HasMajority();
     return std::move(result_);
   }
 
  private:
+  [[nodiscard]] const kv::v1::KeyspacePolicy& policy() const { return result_.keyspace->policy(); }
+
+  [[nodiscard]] bool ShareRegion(const ReplicaRef& replica, NodeId node) const {
+    return policy().regions().empty() || nodes_.RegionOf(replica) == nodes_.RegionOf(node);
+  }
+
+  // With regional quorums, each region that has begun to serve needs one.
+  [[nodiscard]] bool HasMajority() const {
+    const auto fit_in = [this](std::string_view region) {
+      return std::ranges::count_if(result_.placement->replicas(), [&](const ReplicaRef& replica) {
+        return nodes_.IsFit(replica) && (region.empty() || nodes_.RegionOf(replica) == region);
+      });
+    };
+    if (!HasRegionalQuorums(policy())) {
+      return 2 * fit_in("") > result_.placement->replicas_size();
+    }
+    return std::ranges::all_of(policy().regions(), [&](const kv::v1::RegionCount& region) {
+      const auto fit = fit_in(region.name());
+      return fit == 0 || 2 * fit > region.replicas();
+    });
+  }
+
+  // Returns the surplus replicas, unfit ones first.
+  [[nodiscard]] std::vector<const ReplicaRef*> SurplusOf(const ReplicaNeed& need) const {
+    std::vector<const ReplicaRef*> surplus;
+    for (const ReplicaRef& replica : result_.placement->replicas()) {
+      if (std::ranges::count(need.surplus, NodeId(replica.node_id())) != 0) {
+        surplus.insert(nodes_.IsFit(replica) ? surplus.end() : surplus.begin(), &replica);
+      }
+    }
+    return surplus;
+  }
+
   void Try(const std::vector<const ReplicaRef*>& leaving, const std::vector<NodeId>& to) {
     BeginMove begin;
     begin.set_group_id(result_.placement->group_id());
@@ -101,6 +101,11 @@ class MoveChooser {
     }
     std::string why = WhyMoveCannotEnd(
         result_.keyspace, AsBegun(result_.keyspace, *result_.placement, begin), nodes_);
+    for (const NodeId node : to) {
+      if (why.empty() && ReplicaOn(node, result_.placement->read_replicas()) != nullptr) {
+        why = fmt::format("its read replica must leave node {} first", node.value());
+      }
+    }
     if (why.empty()) {
       result_.begin = std::move(begin);
       result_.nodes = std::move(busy);
@@ -111,7 +116,7 @@ class MoveChooser {
   }
 
   // Replaces an incoming replica that is lost and whose node is drained.
-  void ReplaceIncoming(const Need& need) {
+  void ReplaceIncoming(const ReplicaNeed& need) {
     const ReplicaRef* const newcomer =
         IncomingToReplace(result_.keyspace, *result_.placement, nodes_);
     if (newcomer == nullptr) {
@@ -123,11 +128,20 @@ class MoveChooser {
     if (replicas.size() == 1 && !IsQuorum(*result_.keyspace)) {
       return;
     }
-    if (!need.surplus.empty()) {
+    if (std::cmp_greater(result_.placement->coming_size(), policy().replicas())) {
       Try({newcomer}, {});
     }
     // Use any planned destination. Other leaving replicas can move later.
+    std::vector<NodeId> destinations;
     for (const auto& [from, to] : need.leaving) {
+      if (ShareRegion(*newcomer, to)) {
+        destinations.push_back(to);
+      }
+    }
+    if (!policy().regions().empty()) {  // they may have changed since the move began
+      destinations.insert(destinations.end(), need.lacking.begin(), need.lacking.end());
+    }
+    for (const NodeId to : destinations) {
       // A rebuild on the same node needs at least three replicas.
       if (!result_.begin && (replicas.size() > 2 || ReplicaOn(to, replicas) == nullptr)) {
         Try({newcomer}, {to});
@@ -135,21 +149,25 @@ class MoveChooser {
     }
   }
 
-  void Spread(const ReplicaMove& move) {
-    const ReplicaRef* const leaving = ReplicaOn(move.from, result_.placement->replicas());
+  void Spread(const ReplicaNeed& need) {
+    if (!need.spread || !result_.why_not.empty()) {
+      return;
+    }
+    const ReplicaRef* const leaving = ReplicaOn(need.spread->from, result_.placement->replicas());
     if (nodes_.ObservationOf(*leaving).IsAvailable()) {
-      Try({leaving}, {move.to});
+      Try({leaving}, {need.spread->to});
     }
     result_.rank = 2;
     result_.why_not.clear();  // it has all replicas that it wants
   }
 
   // Adds missing replicas, but only once a source replica is confirmed healthy.
-  void Fill(const Need& need) {
+  void Fill(const ReplicaNeed& need) {
     const auto& replicas = result_.placement->replicas();
     std::vector<NodeId> to = need.lacking;
-    to.resize(AddedAtOnce(static_cast<size_t>(replicas.size()), to.size(),
-                          result_.keyspace->policy().replicas()));
+    const auto has = static_cast<size_t>(replicas.size());
+    const size_t wanted = policy().replicas();
+    to.resize(AddedAtOnce(has, std::min(to.size(), wanted - std::min(has, wanted)), wanted));
     if (to.empty() || IsQuorum(*result_.keyspace)) {
       return;
     }
@@ -161,19 +179,28 @@ class MoveChooser {
     Try({}, to);
   }
 
-  // Drops the surplus in one move, but only once most of the rest are confirmed healthy.
-  void Shrink(const std::vector<NodeId>& surplus) {
-    std::vector<const ReplicaRef*> leaving;
-    uint32_t sound = 0;
-    for (const ReplicaRef& replica : result_.placement->replicas()) {
-      if (std::ranges::find(surplus, NodeId(replica.node_id())) != surplus.end()) {
-        leaving.push_back(&replica);
-      } else if (nodes_.IsSound(replica)) {
-        ++sound;
-      }
+  // Moves a replica from a region that has too many to one that has too few.
+  void Relocate(const ReplicaNeed& need) {
+    const std::vector<const ReplicaRef*> surplus = SurplusOf(need);
+    for (size_t i = 0; !surplus.empty() && !result_.begin && i < need.lacking.size(); ++i) {
+      Try({surplus.front()}, {need.lacking[i]});
+      result_.rank = nodes_.IsFit(*surplus.front()) ? 1 : 0;
     }
+  }
+
+  // Drops the surplus in one move, but only once most of the rest are confirmed healthy.
+  void Shrink(const ReplicaNeed& need) {
+    const auto& replicas = result_.placement->replicas();
+    if (std::cmp_less_equal(replicas.size(), policy().replicas())) {
+      return;
+    }
+    std::vector<const ReplicaRef*> leaving = SurplusOf(need);
+    leaving.resize(static_cast<size_t>(replicas.size()) - policy().replicas());
+    const auto sound = std::ranges::count_if(replicas, [&](const ReplicaRef& replica) {
+      return nodes_.IsSound(replica) && std::ranges::count(leaving, &replica) == 0;
+    });
     result_.rank = 1;
-    if (2 * sound > result_.keyspace->policy().replicas()) {
+    if (std::cmp_greater(2 * sound, policy().replicas())) {
       Try(leaving, {});
     } else {
       result_.why_not = "too few of the replicas that stay are known to be healthy";
@@ -181,122 +208,52 @@ class MoveChooser {
   }
 
   // Moves one replica off a drained node, preferring a lost replica and an available destination.
-  void Drain(const Need& need) {
-    std::vector<const ReplicaRef*> leaving;
-    for (const ReplicaRef& replica : result_.placement->replicas()) {
-      if (nodes_.IsDrained(replica)) {
-        leaving.push_back(&replica);
-      }
-    }
+  void Drain(const ReplicaNeed& need) {
     // If destinations are scarce, one planned for an additional replica takes a leaving one.
     std::vector<NodeId> to = need.lacking;
     for (const auto& [from, target] : need.leaving) {
       to.push_back(target);
     }
-    if (leaving.empty() || to.empty()) {
-      return;
+    while (!result_.begin) {  // a move that cannot end in one region must not hold up the others
+      const ReplicaRef* first = nullptr;
+      for (const ReplicaRef& replica : result_.placement->replicas()) {
+        if (nodes_.IsDrained(replica) &&
+            (first == nullptr || nodes_.IsFit(replica) < nodes_.IsFit(*first)) &&
+            std::ranges::any_of(to, [&](NodeId node) { return ShareRegion(replica, node); })) {
+          first = &replica;
+        }
+      }
+      if (first == nullptr) {
+        return;
+      }
+      const NodeId there = std::ranges::max(to, {}, [&](NodeId node) {
+        return std::pair(ShareRegion(*first, node), nodes_.ObservationOf(node).IsAvailable());
+      });
+      const bool is_first_try = result_.why_not.empty();
+      Try({first}, {there});
+      if (is_first_try || result_.begin) {
+        result_.rank = nodes_.IsFit(*first) ? 1 : 0;
+      }
+      std::erase_if(to, [&](NodeId node) { return ShareRegion(*first, node); });
     }
-    const ReplicaRef* const first = *std::min_element(
-        leaving.begin(), leaving.end(), [this](const ReplicaRef* a, const ReplicaRef* b) {
-          return nodes_.IsFit(*a) < nodes_.IsFit(*b);
-        });
-    const NodeId there = *std::max_element(to.begin(), to.end(), [this](NodeId a, NodeId b) {
-      return nodes_.ObservationOf(a).IsAvailable() < nodes_.ObservationOf(b).IsAvailable();
-    });
-    Try({first}, {there});
-    result_.rank = nodes_.IsFit(*first) ? 1 : 0;
   }
 
   const NodeConditions& nodes_;
   Replacement result_;
 };
 
-// Returns a sentence that names nodes with failed disks, which would otherwise seem eligible.
-std::string FailedDisksNote(const std::vector<FleetNode>& fleet, const NodeObservations& observed) {
-  std::vector<NodeId> failed;
-  for (const FleetNode& each : fleet) {
-    if (each.use == NodeUse::kKeeps && observed.contains(each.node.node_id) &&
-        observed.at(each.node.node_id).disk.failed) {
-      failed.push_back(each.node.node_id);
-    }
-  }
-  return failed.empty() ? "" : ". A disk has failed on " + NamesOf(failed);
-}
-
-// A node that is silent takes replicas like others, or its restart would spread them badly; one
-// that `keeps` gets none.
-template <class Keeps>
-ReplacementPlan PlanFor(const ClusterState& state, const NodeObservations& observed,
-                        const DiskCapacities& disks, const Keeps& keeps) {
-  const NodeConditions nodes(state, observed);
-  std::vector<FleetNode> fleet;
-  for (const internal::v1::NodeRecord& record : state.nodes()) {
-    const kv::v1::Node& node = record.node();
-    const NodeId node_id(node.node_id());
-    const bool leaves = nodes.IsDrained(node_id);
-    const bool takes = !keeps(nodes.ObservationOf(node_id));
-    fleet.push_back({.node = {.node_id = node_id, .zone = node.zone(), .weight = node.weight()},
-                     .use = leaves  ? NodeUse::kLeaves
-                            : takes ? NodeUse::kTakes
-                                    : NodeUse::kKeeps,
-                     .capacity = disks.CapacityOn(node_id)});
-  }
-  std::vector<PlacedKeyspace> keyspaces;
-  for (const Keyspace& keyspace : state.keyspaces()) {
-    keyspaces.push_back(AsPlaced(keyspace, nodes, disks));
-  }
-  ReplacementPlan plan = PlanReplacements(fleet, keyspaces);
-  const std::string failed = FailedDisksNote(fleet, observed);
-  for (Unplaced& unplaced : plan.unplaced) {
-    unplaced.why += failed;
-  }
-  return plan;
-}
-
 }  // namespace
 
-PartitionOwners TargetOwners(const PartitionPlacement& placement) {
-  PartitionOwners owners;
-  for (const ReplicaRef& replica :
-       placement.coming().empty() ? placement.replicas() : placement.coming()) {
-    owners.emplace_back(replica.node_id());
-  }
-  return owners;
-}
-
-PlacedKeyspace AsPlaced(const Keyspace& keyspace, const NodeConditions& nodes,
-                        const DiskCapacities& disks) {
-  PlacedKeyspace placed{.keyspace_id = keyspace.keyspace_id(),
-                        .replicas = keyspace.policy().replicas(),
-                        .partitions = {},
-                        .has_leaders = !IsQuorum(keyspace)};
-  placed.partitions.reserve(static_cast<size_t>(keyspace.partitions_size()));
-  for (const PartitionPlacement& placement : keyspace.partitions()) {
-    const auto partition = static_cast<uint32_t>(placed.partitions.size());
-    placed.partitions.push_back(TargetOwners(placement));
-    placed.bytes.push_back(disks.BytesOf(placement.group_id()));
-    if (disks.IsInNeed(placement.group_id())) {
-      placed.in_need.insert(partition);
-    }
-    if (placed.partitions.back().size() <= placed.replicas) {
-      continue;  // only a partition with a surplus needs `unfit`
-    }
-    for (const ReplicaRef& replica : placement.replicas()) {
-      if (!nodes.IsFit(replica)) {
-        placed.unfit.emplace(partition, replica.node_id());
-      }
-    }
-  }
-  return placed;
-}
-
 absl::StatusOr<std::vector<ReplicaMove>> PlanMoves(const ClusterState& state,
-                                                   const NodeObservations& observed) {
+                                                   const NodeObservations& observed, NodeId node) {
+  const NodeConditions nodes(state, observed);
   const ReplacementPlan plan =
-      PlanFor(state, observed, DiskCapacities(state, observed),
-              [](const NodeObservation& seen) { return !seen.IsAvailable(); });
-  if (!plan.unplaced.empty()) {
-    return absl::FailedPreconditionError(plan.unplaced.front().why);
+      ReplacementPlanFor(nodes, DiskCapacities(state, observed), Avoid::kUnavailableNodes);
+  for (const Unplaced& unplaced : plan.unplaced) {
+    if (!unplaced.of_read_replica &&
+        (unplaced.region.empty() || unplaced.region == nodes.RegionOf(node))) {
+      return absl::FailedPreconditionError(unplaced.why);
+    }
   }
   std::vector<ReplicaMove> moves;
   for (const PlannedReplacement& planned : plan.replacements) {
@@ -315,9 +272,9 @@ size_t AddedAtOnce(size_t has, size_t places, size_t wanted) {
 std::vector<Replacement> ReplacementsFor(const ClusterState& state,
                                          const NodeObservations& observed,
                                          const DiskCapacities& disks) {
-  const Needs needs = NeedsIn(
-      PlanFor(state, observed, disks, [](const NodeObservation& seen) { return seen.IsLost(); }));
   const NodeConditions nodes(state, observed);
+  const ReplicaNeeds needs =
+      NeedsIn(ReplacementPlanFor(nodes, disks, Avoid::kLostNodes), /*of_read_replicas=*/false);
   std::map<uint64_t, const Keyspace*> keyspaces;
   for (const Keyspace& keyspace : state.keyspaces()) {
     keyspaces[keyspace.keyspace_id()] = &keyspace;

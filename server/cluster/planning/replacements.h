@@ -12,7 +12,7 @@
 #include "internal/v1/cluster_state.pb.h"
 #include "server/cluster/planning/disk_capacities.h"
 #include "server/cluster/planning/node_conditions.h"
-#include "server/placement/planner.h"
+#include "server/cluster/planning/placed_keyspaces.h"
 
 namespace quorate {
 
@@ -32,17 +32,11 @@ struct Replacement {
   size_t copies = 0;
 };
 
-// Returns where a partition's replicas will be once any open move completes.
-[[nodiscard]] PartitionOwners TargetOwners(const kv::v1::PartitionPlacement& placement);
-
-// Returns a keyspace as the planners take it.
-[[nodiscard]] PlacedKeyspace AsPlaced(const kv::v1::Keyspace& keyspace, const NodeConditions& nodes,
-                                      const DiskCapacities& disks);
-
 // Returns a destination for every replica on a drained node and every missing replica (whose source
-// is node 0). Unavailable nodes are not used. An error names a partition that cannot be placed.
+// is node 0). Unavailable nodes are not used. An error names a partition that cannot be placed,
+// unless it waits in another region than that of `node`, or for a read replica.
 [[nodiscard]] absl::StatusOr<std::vector<ReplicaMove>> PlanMoves(
-    const internal::v1::ClusterState& state, const NodeObservations& observed);
+    const internal::v1::ClusterState& state, const NodeObservations& observed, NodeId node = {});
 
 // Returns how many replicas to add at once to a partition with `has` of `wanted`, given `places`
 // destinations. It avoids an even total below `wanted`: two voters are no safer than one.

@@ -46,6 +46,20 @@ void StepList::PreferLeader(const kv::v1::PartitionPlacement& placement, NodeId 
   prefer->set_placement_epoch(placement.epoch());
 }
 
+void StepList::ChangeReadReplica(internal::v1::ChangeReadReplica change, uint32_t filling_max) {
+  const NodeId to(change.to_node());
+  if (Touches(change.group_id()) ||
+      (!to.IsZero() && (filling_[to] >= filling_max || !StillFits(change.group_id(), to)))) {
+    return;
+  }
+  if (!to.IsZero()) {
+    CountFilling(to);
+    disks_.Take(to, change.group_id());
+  }
+  touched_.insert(change.group_id());
+  *steps_.emplace_back().mutable_change_read_replica() = std::move(change);
+}
+
 void StepList::BeginAtOnce(internal::v1::BeginMove begin) {
   if (touched_.insert(begin.group_id()).second) {
     *steps_.emplace_back().mutable_begin_move() = std::move(begin);
@@ -59,15 +73,15 @@ bool StepList::IsBelowMoveLimit(const std::set<NodeId>& nodes, uint32_t moves_ma
   });
 }
 
-bool StepList::StillFits(const internal::v1::BeginMove& begin, NodeId node) const {
-  const DiskFit planned = planned_by_.FitOn(node, begin.group_id());
+bool StepList::StillFits(uint64_t group_id, NodeId node) const {
+  const DiskFit planned = planned_by_.FitOn(node, group_id);
   // Only a rebuild is planned on a disk where the replica does not fit.
-  return planned == DiskFit::kNone ? disks_.FitsRebuild(node, begin.group_id())
-                                   : disks_.FitOn(node, begin.group_id()) == planned;
+  return planned == DiskFit::kNone ? disks_.FitsRebuild(node, group_id)
+                                   : disks_.FitOn(node, group_id) == planned;
 }
 
 void StepList::BeginWithinLimits(internal::v1::BeginMove begin, const std::set<NodeId>& nodes) {
-  const auto fits = [&](uint64_t node) { return StillFits(begin, NodeId(node)); };
+  const auto fits = [&](uint64_t node) { return StillFits(begin.group_id(), NodeId(node)); };
   if (!IsBelowMoveLimit(nodes) || Touches(begin.group_id()) ||
       !std::all_of(begin.to_nodes().begin(), begin.to_nodes().end(), fits)) {
     return;

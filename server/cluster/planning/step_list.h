@@ -17,6 +17,8 @@ namespace quorate {
 inline constexpr uint32_t kMovesPerNodeMax = 2;
 // Balancing begins a move only on nodes with fewer, which leaves room for more urgent ones.
 inline constexpr uint32_t kBalanceMovesPerNodeMax = 1;
+// The limit on the read replicas that one node fills at once.
+inline constexpr uint32_t kFillingPerNodeMax = 4;
 
 // Collects the commands of one planning pass. It allows one command per group, enforces
 // kMovesPerNodeMax, and ensures that the new moves fit on their disks together. Stuck moves do not
@@ -28,6 +30,8 @@ class StepList {
 
   // Counts an open move that is making progress against its nodes' limits.
   void CountOpen(const kv::v1::PartitionPlacement& move);
+  // Counts a read replica that is being filled. It limits only further read replicas.
+  void CountFilling(NodeId node) { ++filling_[node]; }
 
   [[nodiscard]] bool Touches(uint64_t group_id) const { return touched_.contains(group_id); }
 
@@ -41,15 +45,20 @@ class StepList {
   // already has a command. A skipped move is left to a later pass.
   void BeginWithinLimits(internal::v1::BeginMove begin, const std::set<NodeId>& nodes);
   void PreferLeader(const kv::v1::PartitionPlacement& placement, NodeId node);
+  // Like BeginWithinLimits. A read replica is added only if its node is filling fewer than the
+  // limit.
+  void ChangeReadReplica(internal::v1::ChangeReadReplica change,
+                         uint32_t filling_max = kFillingPerNodeMax);
 
   [[nodiscard]] std::vector<internal::v1::ClusterCommand> Take() { return std::move(steps_); }
 
  private:
-  [[nodiscard]] bool StillFits(const internal::v1::BeginMove& begin, NodeId node) const;
+  [[nodiscard]] bool StillFits(uint64_t group_id, NodeId node) const;
 
   const DiskCapacities& planned_by_;
   DiskCapacities disks_ = planned_by_;  // with the steps so far
   std::map<NodeId, uint32_t> moves_;
+  std::map<NodeId, uint32_t> filling_;
   std::set<uint64_t> touched_;
   std::vector<internal::v1::ClusterCommand> steps_;
 };

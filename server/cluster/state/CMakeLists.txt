@@ -1,6 +1,7 @@
 quorate_library(quorate_cluster_state
   SOURCES access.cc authorize.cc cluster_delta.cc cluster_state.cc cluster_state_copy.cc
-          cluster_state_hidden.cc cluster_state_moves.cc cluster_state_policy.cc cluster_view.cc
+          cluster_state_hidden.cc cluster_state_moves.cc cluster_state_policy.cc
+          cluster_state_regions.cc cluster_view.cc
           former_owners.cc keyspace_policy.cc lineage.cc meta_group.cc partition_counts.cc recent_changes.cc
           replica_specs.cc shared_keyspace.cc shared_state.cc state_lookup.cc state_publisher.cc
           state_recovery.cc stored_state.cc

@@ -188,6 +188,9 @@ bool AddChanged(const ClusterCommand& command, const ClusterState& after, Cluste
     case ClusterCommand::kUnpinPartition:
       AddPartition(after, command.unpin_partition().group_id(), delta);
       break;
+    case ClusterCommand::kChangeReadReplica:
+      AddPartition(after, command.change_read_replica().group_id(), delta);
+      break;
     case ClusterCommand::kResizeKeyspace:
       AddKeyspace(FindKeyspaceById(after, command.resize_keyspace().keyspace_id()), delta);
       break;

@@ -15,6 +15,7 @@
 #include "server/cluster/state/cluster_state_hidden.h"
 #include "server/cluster/state/cluster_state_moves.h"
 #include "server/cluster/state/cluster_state_policy.h"
+#include "server/cluster/state/cluster_state_regions.h"
 #include "server/cluster/state/keyspace_policy.h"
 #include "server/cluster/state/lineage.h"
 #include "server/cluster/state/state_lookup.h"
@@ -122,7 +123,13 @@ absl::Status ApplyUpsertNode(ClusterState* state, const NodeRecord& record) {
     const bool drained = found->node().drained();
     const bool removed = found->node().removed();
     const bool leaders_drained = found->node().leaders_drained();
+    const std::string zone = found->node().zone();
     *found = record;
+    if (RegionOfZone(zone) != RegionOfZone(record.node().zone()) &&
+        IsBoundToRegion(*state, NodeId(node_id))) {
+      found->mutable_node()->set_announced_zone(record.node().zone());
+      found->mutable_node()->set_zone(zone);
+    }
     found->mutable_node()->set_leaders_drained(leaders_drained);
     found->mutable_node()->set_node_id(node_id);
     found->mutable_node()->set_drained(drained);
@@ -184,6 +191,8 @@ absl::Status ApplyChangeSettings(ClusterState* state, const kv::v1::ClusterSetti
   return absl::OkStatus();
 }
 
+// A kind that is added needs a new level (feature_level.cc): else builds that refuse it here end up
+// with another state than the others.
 absl::Status ApplyChange(ClusterState* state, const ClusterCommand& command) {
   switch (command.change_case()) {
     case ClusterCommand::kUpsertNode:
@@ -236,9 +245,9 @@ absl::Status ApplyChange(ClusterState* state, const ClusterCommand& command) {
       return ApplyResizeKeyspace(state, command.resize_keyspace());
     case ClusterCommand::kCopyStep:
       return ApplyCopyStep(state, command.copy_step());
+    case ClusterCommand::kChangeReadReplica:
+      return ApplyChangeReadReplica(state, command.change_read_replica());
     default:
-      // A kind that is added needs a new level (feature_level.cc): else builds that refuse it here
-      // end up with another state than the others.
       return NotDone(kv::v1::REASON_NOT_AVAILABLE_YET,
                      "a change of the cluster state that this version does not know");
   }
@@ -306,9 +315,11 @@ bool SameAnnouncement(const NodeRecord& a, const NodeRecord& b) {
   // A field that is not compared here is announced only at a restart. Adding one would make
   // replicas of different versions diverge, unless it is sent only once all know it, as the Redis
   // port is. A late announcement `b` from before that must not remove the port from the record `a`.
+  const std::string& zone =
+      a.node().has_announced_zone() ? a.node().announced_zone() : a.node().zone();
   return a.boot() == b.boot() && a.node().address() == b.node().address() &&
          a.node().peer_address() == b.node().peer_address() &&
-         a.node().http_address() == b.node().http_address() && a.node().zone() == b.node().zone() &&
+         a.node().http_address() == b.node().http_address() && zone == b.node().zone() &&
          a.node().weight() == b.node().weight() &&
          a.node().feature_level() == b.node().feature_level() &&
          (b.node().resp_address().empty() || a.node().resp_address() == b.node().resp_address());

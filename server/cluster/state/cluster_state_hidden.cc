@@ -10,6 +10,7 @@
 #include "common/status_macros.h"
 #include "fmt/format.h"
 #include "proto/error_detail.h"
+#include "server/cluster/state/cluster_state_regions.h"
 #include "server/cluster/state/keyspace_policy.h"
 #include "server/cluster/state/state_lookup.h"
 
@@ -142,6 +143,9 @@ absl::Status CheckPlan(const ClusterState& state, uint64_t planned_epoch,
                                         i, replica.node_id()));
       }
       owners.emplace(replica.node_id());
+      RETURN_IF_ERROR(CheckRegionOfReplica("keyspace.partitions", state,
+                                           keyspace.policy().regions(), partition.replicas(),
+                                           replica.node_id()));
     }
     if (owners.size() != keyspace.policy().replicas() ||
         partition.replicas_size() != static_cast<int>(owners.size())) {
@@ -167,6 +171,8 @@ void AssignIds(ClusterState* state, kv::v1::Keyspace* keyspace) {
     state->set_next_group_id(state->next_group_id() + 1);
     partition.set_epoch(1);
     partition.clear_coming();
+    partition.clear_read_replicas();
+    SortByRegion(*state, keyspace->policy().regions(), &partition);
     for (kv::v1::ReplicaRef& replica : *partition.mutable_replicas()) {
       replica.set_incarnation(state->next_incarnation());
       replica.set_joined(false);

@@ -10,6 +10,7 @@
 #include "common/status_macros.h"
 #include "fmt/format.h"
 #include "proto/error_detail.h"
+#include "server/cluster/state/cluster_state_regions.h"
 #include "server/cluster/state/keyspace_policy.h"
 #include "server/cluster/state/state_lookup.h"
 #include "server/replication/feature_level.h"
@@ -63,12 +64,14 @@ void StorePlacement(ClusterState* state, PartitionPlacement placement) {
     state->set_meta_epoch(placement.epoch());
     return;
   }
-  *FindGroup(state, placement.group_id()).placement = std::move(placement);
+  const KeyspacePlace place = FindGroup(state, placement.group_id());
+  SortByRegion(*state, place.keyspace->policy().regions(), &placement);
+  *place.placement = std::move(placement);
 }
 
-uint32_t ReplicasWanted(const ClusterState& state, uint64_t group_id) {
+const kv::v1::KeyspacePolicy& PolicyOfGroup(const ClusterState& state, uint64_t group_id) {
   const kv::v1::Keyspace* const keyspace = FindGroupPlace(state, group_id).keyspace;
-  return keyspace == nullptr ? 0 : keyspace->policy().replicas();
+  return keyspace == nullptr ? kv::v1::KeyspacePolicy::default_instance() : keyspace->policy();
 }
 
 absl::Status NoSuchGroup(uint64_t group_id) {
@@ -141,7 +144,7 @@ bool IsSizeAllowed(const ClusterState& state, const PartitionPlacement& placemen
   if (placement.group_id() == kMetaGroup.value()) {
     return after >= 1 && std::cmp_less_equal(after, kReplicasMax);
   }
-  const auto wanted = static_cast<int>(ReplicasWanted(state, placement.group_id()));
+  const auto wanted = static_cast<int>(PolicyOfGroup(state, placement.group_id()).replicas());
   return after >= std::min(placement.replicas_size(), wanted) &&
          after <= std::max(placement.replicas_size(), wanted);
 }
@@ -158,6 +161,8 @@ absl::Status CheckComing(const ClusterState& state, const PartitionPlacement& pl
       holders.emplace(replica.node_id());
     }
   }
+  const PartitionPlacement moved = WithMove(placement, begin, /*first_incarnation=*/0);
+  const RegionCounts& regions = PolicyOfGroup(state, placement.group_id()).regions();
   for (const uint64_t to : begin.to_nodes()) {
     const internal::v1::NodeRecord* node = FindNode(state, NodeId(to));
     if (node == nullptr) {
@@ -166,8 +171,12 @@ absl::Status CheckComing(const ClusterState& state, const PartitionPlacement& pl
     if (node->node().drained()) {
       return InvalidField("to_node", fmt::format("node {} is drained: it takes no replicas", to));
     }
-    if (!holders.emplace(to).second) {
+    if (!holders.emplace(to).second ||
+        ReplicaOn(NodeId(to), placement.read_replicas()) != nullptr) {
       return InvalidField("to_node", fmt::format("node {} holds a replica already", to));
+    }
+    if (ReplicaOn(NodeId(to), placement.replicas()) == nullptr) {  // otherwise it is a rebuild
+      RETURN_IF_ERROR(CheckRegionOfReplica("to_node", state, regions, moved.coming(), to));
     }
   }
   const int after = placement.replicas_size() - begin.leaving_size() + begin.to_nodes_size();
@@ -220,17 +229,22 @@ absl::Status CheckEnoughNodesWithout(const ClusterState& state, const kv::v1::No
   if (!AllNodesValidateDrains(state)) {
     return absl::OkStatus();
   }
-  const uint32_t others = UndrainedNodeCount(state) - (node.drained() ? 0 : 1);
   for (const kv::v1::Keyspace& keyspace : state.keyspaces()) {
     if (IsKept(keyspace)) {
       continue;  // it is purged early instead
     }
-    const uint32_t replicas = keyspace.policy().replicas();
+    const RegionCounts& regions = keyspace.policy().regions();
+    const std::string region(regions.empty() ? "" : RegionOfZone(node.zone()));
+    const uint32_t others = UndrainedNodeCount(state, region) - (node.drained() ? 0 : 1);
+    const uint32_t replicas =
+        regions.empty() ? keyspace.policy().replicas() : ReplicasIn(regions, region);
     if (replicas == others + 1 || (replicas > others && LiesOn(keyspace, NodeId(node.node_id())))) {
-      return InvalidField("node_id",
-                          fmt::format("keyspace {} has {} copies on distinct nodes, and without "
-                                      "node {} only {} would remain. Start another node first",
-                                      keyspace.name(), replicas, node.node_id(), others));
+      return InvalidField(
+          "node_id",
+          fmt::format("keyspace {} has {} copies on distinct nodes{}, and without "
+                      "node {} only {} would remain. Start another node first{}",
+                      keyspace.name(), replicas, region.empty() ? "" : " in " + region,
+                      node.node_id(), others, region.empty() ? "" : ", or change its regions"));
     }
   }
   return absl::OkStatus();
@@ -263,7 +277,8 @@ PartitionPlacement PlannedOn(const PartitionPlacement& placement, bool is_quorum
 
 // These return a recovered partition's only replica, without its incarnation.
 absl::StatusOr<ReplicaRef> SuccessorOf(const PartitionPlacement& placement, uint64_t survivor) {
-  for (const auto* replicas : {&placement.replicas(), &placement.coming()}) {
+  for (const auto* replicas :
+       {&placement.replicas(), &placement.coming(), &placement.read_replicas()}) {
     for (const ReplicaRef& replica : *replicas) {
       if (replica.incarnation() == survivor && !replica.discarded()) {
         ReplicaRef successor;
@@ -280,21 +295,28 @@ absl::StatusOr<ReplicaRef> SuccessorOf(const PartitionPlacement& placement, uint
 
 absl::StatusOr<ReplicaRef> EmptyFounder(const ClusterState& state,
                                         const PartitionPlacement& placement, NodeId node) {
-  for (const ReplicaRef& replica : placement.replicas()) {
-    const internal::v1::NodeRecord* holder = FindNode(state, NodeId(replica.node_id()));
-    if (holder != nullptr && !holder->node().removed()) {
-      return InvalidField("incarnation",
-                          fmt::format("partition {} cannot restart empty: node {} has a replica",
-                                      placement.partition(), replica.node_id()));
+  for (const auto* replicas : {&placement.replicas(), &placement.read_replicas()}) {
+    for (const ReplicaRef& replica : *replicas) {
+      const internal::v1::NodeRecord* holder = FindNode(state, NodeId(replica.node_id()));
+      // A read replica may be empty or damaged on a healthy node, so a drain gives it up too.
+      if (holder != nullptr && !holder->node().removed() &&
+          (replicas == &placement.replicas() || !holder->node().drained())) {
+        return InvalidField("incarnation",
+                            fmt::format("partition {} cannot restart empty: node {} has a replica",
+                                        placement.partition(), replica.node_id()));
+      }
     }
   }
   const internal::v1::NodeRecord* record = FindNode(state, node);
   if (record == nullptr || record->node().removed()) {
     return InvalidField("from_node", fmt::format("there is no node {}", node.value()));
   }
-  ReplicaRef founder;
-  founder.set_node_id(node.value());
-  return founder;
+  PartitionPlacement founded;
+  founded.add_replicas()->set_node_id(node.value());
+  RETURN_IF_ERROR(CheckRegionOfReplica("from_node", state,
+                                       PolicyOfGroup(state, placement.group_id()).regions(),
+                                       founded.replicas(), node.value()));
+  return founded.replicas(0);
 }
 
 // After a recovery, only the founder of an empty partition has not joined.
@@ -475,6 +497,7 @@ absl::Status ApplyRecoverPartition(ClusterState* state,
   placement->set_era(state->era());
   placement->clear_coming();
   placement->clear_replicas();
+  placement->clear_read_replicas();  // they may have writes that the survivor lacks
   placement->clear_pinned();
   *placement->add_replicas() = std::move(recovered);
   StorePlacement(state, *std::move(placement));

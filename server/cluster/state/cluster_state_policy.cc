@@ -5,6 +5,7 @@
 #include "common/status_macros.h"
 #include "fmt/format.h"
 #include "proto/error_detail.h"
+#include "server/cluster/state/cluster_state_regions.h"
 #include "server/cluster/state/keyspace_policy.h"
 #include "server/cluster/state/state_lookup.h"
 
@@ -45,6 +46,24 @@ void End(const kv::v1::KeyspacePolicy& policy, Keyspace* keyspace) {
   }
   *keyspace->mutable_policy() = policy;  // may be part of the change
   keyspace->clear_change();
+}
+
+// Returns the keyspace's policy after `resize`, which may be invalid.
+absl::StatusOr<kv::v1::KeyspacePolicy> Resized(kv::v1::KeyspacePolicy policy,
+                                               const internal::v1::ResizeKeyspace& resize) {
+  RETURN_IF_ERROR(ChangeRegions(resize.regions(), &policy));
+  if (resize.replicas() != 0 || !resize.has_regions()) {
+    policy.set_replicas(resize.replicas());
+  }
+  return policy;
+}
+
+// Returns whether the open change of a raft keyspace makes its reads fresher.
+bool TightensReads(const Keyspace& keyspace) {
+  const kv::v1::KeyspacePolicy& from = keyspace.change().from();
+  return keyspace.has_change() && !IsQuorum(keyspace) &&
+         (keyspace.policy().read() != from.read() ||
+          keyspace.policy().staleness_bound_ms() < from.staleness_bound_ms());
 }
 
 }  // namespace
@@ -109,7 +128,11 @@ absl::Status ApplyResizeKeyspace(ClusterState* state, const internal::v1::Resize
     return KeyspaceDropped();
   }
   const uint32_t before = keyspace->policy().replicas();
-  if (resize.replicas() == before) {
+  ASSIGN_OR_RETURN(const kv::v1::KeyspacePolicy policy, Resized(keyspace->policy(), resize));
+  if (resize.has_regions() && keyspace->copy().target_id() != 0) {
+    return CopyUnderWay(*keyspace);  // it may lead to other regions than the keyspace has now
+  }
+  if (policy.replicas() == before && SamePolicy(policy, keyspace->policy())) {
     return absl::OkStatus();
   }
   if (resize.policy_epoch() != keyspace->policy_epoch()) {
@@ -118,7 +141,7 @@ absl::Status ApplyResizeKeyspace(ClusterState* state, const internal::v1::Resize
   if (IsQuorum(*keyspace)) {
     return MakeError(kv::v1::REASON_NEEDS_RAFT, kv::v1::OUTCOME_NOT_DONE,
                      fmt::format("{} has replication = quorum, so only a copy changes its replica "
-                                 "count (RepartitionKeyspace)",
+                                 "count or regions (RepartitionKeyspace)",
                                  keyspace->name()));
   }
   if (keyspace->copy().target_id() != 0) {
@@ -128,10 +151,10 @@ absl::Status ApplyResizeKeyspace(ClusterState* state, const internal::v1::Resize
     return InvalidField("replicas", fmt::format("{} is being altered: wait until that completes",
                                                 keyspace->name()));
   }
-  kv::v1::KeyspacePolicy policy = keyspace->policy();
-  policy.set_replicas(resize.replicas());
-  absl::Status status = CheckRaftReplicas(resize.replicas());
-  if (resize.replicas() > before) {
+  absl::Status status = CheckRegions(policy);
+  status.Update(CheckRaftReplicas(policy.replicas()));
+  status.Update(CheckRegionsHaveNodes(*state, policy, keyspace->policy()));
+  if (policy.replicas() > before) {
     status.Update(CheckEnoughNodes(policy, UndrainedNodeCount(*state)));
   }
   if (!status.ok()) {
@@ -141,6 +164,10 @@ absl::Status ApplyResizeKeyspace(ClusterState* state, const internal::v1::Resize
     keyspace->set_first_replicas(before);
   }
   *keyspace->mutable_policy() = policy;
+  for (kv::v1::PartitionPlacement& placement : *keyspace->mutable_partitions()) {
+    placement.set_epoch(placement.epoch() +
+                        (SortByRegion(*state, policy.regions(), &placement) ? 1 : 0));
+  }
   Raise(state, keyspace);
   return absl::OkStatus();
 }
@@ -186,7 +213,8 @@ absl::Status ApplyBeginPurge(ClusterState* state, const internal::v1::BeginPurge
 std::set<NodeId> NodesOfChange(const ClusterState& state, const Keyspace& keyspace) {
   std::set<NodeId> holders;
   for (const kv::v1::PartitionPlacement& placement : keyspace.partitions()) {
-    for (const auto* replicas : {&placement.replicas(), &placement.coming()}) {
+    for (const auto* replicas :
+         {&placement.replicas(), &placement.coming(), &placement.read_replicas()}) {
       for (const kv::v1::ReplicaRef& replica : *replicas) {
         holders.emplace(replica.node_id());
       }
@@ -197,7 +225,10 @@ std::set<NodeId> NodesOfChange(const ClusterState& state, const Keyspace& keyspa
   std::set<NodeId> nodes;
   for (const internal::v1::NodeRecord& record : state.nodes()) {
     const kv::v1::Node& node = record.node();
-    if (!node.removed() && (holders.contains(NodeId(node.node_id())) || any_may_hold_hints)) {
+    // A cut-off node may still serve weak reads from a replica that was dropped meanwhile.
+    const bool may_serve = !node.drained() && TightensReads(keyspace);
+    if (!node.removed() &&
+        (holders.contains(NodeId(node.node_id())) || any_may_hold_hints || may_serve)) {
       nodes.emplace(node.node_id());
     }
   }

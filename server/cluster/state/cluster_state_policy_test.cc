@@ -134,6 +134,18 @@ TEST(ClusterStatePolicyTest, PlannedOnAnotherPolicyItIsRefused) {
   EXPECT_EQ(state.epoch(), 10u);
 }
 
+TEST(ClusterStatePolicyTest, FresherReadsWaitForFormerHoldersUnlessTheyAreDrained) {
+  ClusterState state = StateWith(Raft(kv::v1::READ_MODE_ANY));
+  ASSERT_TRUE(Alter(&state, Raft(kv::v1::READ_MODE_LINEARIZABLE), 1).ok());
+  EXPECT_EQ(NodesOfChange(state, state.keyspaces(0)).size(), 4U);
+  state.mutable_nodes(3)->mutable_node()->set_drained(true);
+  EXPECT_EQ(NodesOfChange(state, state.keyspaces(0)).size(), 3U);
+
+  state = StateWith(Raft(kv::v1::READ_MODE_LINEARIZABLE));
+  ASSERT_TRUE(Alter(&state, Raft(kv::v1::READ_MODE_ANY), 1).ok());
+  EXPECT_EQ(NodesOfChange(state, state.keyspaces(0)).size(), 3U);
+}
+
 TEST(ClusterStatePolicyTest, ToLeaveSloppyEveryNodeCountsButThoseThatWereRemoved) {
   const auto one = kv::v1::QUORUM_SIZE_ONE;
   ClusterState state = StateWith(Quorum(one, one, kv::v1::ON_PARTITION_SLOPPY));

@@ -7,6 +7,7 @@
 #include "proto/error_detail.h"
 #include "server/cluster/state/access.h"
 #include "server/cluster/state/keyspace_policy.h"
+#include "server/cluster/state/state_lookup.h"
 
 namespace quorate {
 
@@ -84,6 +85,9 @@ bool TakesHints(const ClusterView* view, uint64_t group, uint64_t placement_epoc
   }
   const ClusterView::Group found = view->group(group);
   return found.placement != nullptr && IsSloppy(found.keyspace->policy()) &&
+         (found.keyspace->policy().regions().empty() ||
+          ReplicasIn(found.keyspace->policy().regions(),
+                     RegionOfNode(view->state(), view->self().value())) != 0) &&
          placement_epoch >= found.placement->epoch();
 }
 

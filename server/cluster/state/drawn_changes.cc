@@ -9,6 +9,7 @@
 #include "server/cluster/state/cluster_state_copy.h"
 #include "server/cluster/state/keyspace_policy.h"
 #include "server/cluster/state/state_lookup.h"
+#include "server/replication/feature_level.h"
 
 namespace quorate::fakes {
 
@@ -26,6 +27,9 @@ void Announce(uint64_t disk, uint64_t boot, uint32_t feature_level,
   record->set_boot(boot);
   record->mutable_node()->set_peer_address(fmt::format("peer-{}", disk));
   record->mutable_node()->set_weight(1);
+  if (feature_level >= kRegionsFrom) {
+    record->mutable_node()->set_zone((disk + (boot % 16 == 0 ? 1 : 0)) % 2 == 0 ? "eu" : "us");
+  }
   record->mutable_node()->set_feature_level(feature_level);
 }
 
@@ -158,7 +162,11 @@ void DrawnChanges::DrawPolicyChange(const kv::v1::Keyspace& keyspace, ClusterCom
     case 2:
       command->mutable_resize_keyspace()->set_keyspace_id(keyspace.keyspace_id());
       command->mutable_resize_keyspace()->set_policy_epoch(keyspace.policy_epoch());
-      command->mutable_resize_keyspace()->set_replicas(static_cast<uint32_t>(1 + 2 * Below(2)));
+      if (feature_level_ >= kRegionsFrom && Below(2) == 0) {
+        DrawRegions(command->mutable_resize_keyspace()->mutable_regions());
+      } else {
+        command->mutable_resize_keyspace()->set_replicas(static_cast<uint32_t>(1 + 2 * Below(2)));
+      }
       break;
     default:
       command->mutable_advance_alter()->set_keyspace_id(keyspace.keyspace_id());
@@ -166,8 +174,25 @@ void DrawnChanges::DrawPolicyChange(const kv::v1::Keyspace& keyspace, ClusterCom
   }
 }
 
+void DrawnChanges::DrawRegions(kv::v1::RegionChange* change) {
+  const bool is_in_eu = Below(2) == 0;
+  kv::v1::RegionCount& voters = *change->mutable_regions()->add_regions();
+  voters.set_name(is_in_eu ? "eu" : "us");
+  voters.set_replicas(3);
+  kv::v1::RegionCount& readers = *change->mutable_read_replicas()->add_regions();
+  readers.set_name(is_in_eu ? "us" : "eu");
+  readers.set_replicas(1);
+}
+
 void DrawnChanges::DrawMove(const PartitionPlacement& placement, ClusterCommand* command) {
-  if (Below(12) == 0) {
+  if (feature_level_ >= kRegionsFrom && Below(4) == 0) {
+    auto* const change = command->mutable_change_read_replica();
+    change->set_group_id(placement.group_id());
+    change->set_placement_epoch(placement.epoch());
+    change->set_to_node(Below(2) * AnyNode());
+    change->set_leaving(
+        placement.read_replicas().empty() ? 0 : placement.read_replicas(0).incarnation());
+  } else if (Below(12) == 0) {
     command->mutable_recover_partition()->set_group_id(placement.group_id());
     command->mutable_recover_partition()->set_survivor(placement.replicas(0).incarnation());
     command->mutable_recover_partition()->set_placement_epoch(placement.epoch());

@@ -20,7 +20,7 @@ constexpr uint64_t kBudgetBytesMin = 1024;
 
 absl::Status CheckQuorum(const KeyspacePolicy& policy, std::string_view field,
                          kv::v1::QuorumSize size) {
-  const uint32_t owners = OwnersIn(size, policy.replicas());
+  const uint32_t owners = FewestOwnersIn(size, policy);
   if (owners >= 1 && owners <= policy.replicas()) {
     return absl::OkStatus();
   }
@@ -31,16 +31,18 @@ absl::Status CheckQuorum(const KeyspacePolicy& policy, std::string_view field,
 
 absl::Status CheckQuorumKeyspace(const KeyspacePolicy& policy) {
   const uint32_t replicas = policy.replicas();
-  if (replicas > kReplicasMax) {
-    return InvalidField("policy.replicas",
-                        fmt::format("must be 1 to {}, not {}", kReplicasMax, replicas));
+  if (replicas > kReplicasMax && !HasRegionalQuorums(policy)) {
+    return InvalidField(
+        "policy.replicas",
+        fmt::format("must be 1 to {}, not {}{}", kReplicasMax, replicas,
+                    policy.regions().empty() ? "" : "; local and each quorums allow more"));
   }
   for (const auto& [field, size] : {std::pair("policy.read_quorum", policy.read_quorum()),
                                     std::pair("policy.write_quorum", policy.write_quorum())}) {
     RETURN_IF_ERROR(CheckQuorum(policy, field, size));
   }
-  const uint32_t read = OwnersIn(policy.read_quorum(), replicas);
-  const uint32_t write = OwnersIn(policy.write_quorum(), replicas);
+  const uint32_t read = FewestOwnersIn(policy.read_quorum(), policy);
+  const uint32_t write = FewestOwnersIn(policy.write_quorum(), policy);
   if (policy.atomic() && (read + write <= replicas || 2 * write <= replicas)) {
     return InvalidField(
         "policy.atomic",
@@ -208,6 +210,9 @@ absl::StatusOr<KeyspacePolicy> CompletePolicy(const KeyspacePolicy& asked) {
   // This also runs on every node when a change is applied: defaults or checks that differ between
   // two versions of the program would leave two cluster states.
   KeyspacePolicy policy = asked;
+  if (policy.replicas() == 0) {
+    policy.set_replicas(static_cast<uint32_t>(SumOf(policy.regions())));
+  }
   absl::Status status = CompleteRedisSettings(&policy);
   for (const KeyspaceSetting& setting : KeyspaceSettings()) {
     status.Update(CompleteSetting(setting, &policy));
@@ -217,6 +222,7 @@ absl::StatusOr<KeyspacePolicy> CompletePolicy(const KeyspacePolicy& asked) {
     policy.set_staleness_bound_ms(kStalenessBoundMsDefault);
   }
   status.Update(CheckCacheSettings(policy));
+  status.Update(CheckRegions(policy));
   status.Update(CheckCombination(policy));
   status.Update(CheckTtl("policy.ttl_ms", policy.ttl_ms(), policy));
   return status.ok() ? absl::StatusOr<KeyspacePolicy>(policy) : status;
@@ -255,6 +261,19 @@ uint32_t OwnersIn(kv::v1::QuorumSize size, uint32_t replicas) {
   }
 }
 
+uint32_t FewestOwnersIn(kv::v1::QuorumSize size, const KeyspacePolicy& policy) {
+  if (!IsRegional(size)) {
+    return OwnersIn(size, policy.replicas());
+  }
+  uint32_t local = policy.replicas();
+  uint32_t each = 0;
+  for (const kv::v1::RegionCount& region : policy.regions()) {
+    local = std::min(local, (region.replicas() / 2) + 1);
+    each += (region.replicas() / 2) + 1;
+  }
+  return size == kv::v1::QUORUM_SIZE_LOCAL ? local : each;
+}
+
 absl::Status CheckRaftReplicas(uint32_t replicas) {
   return replicas % 2 == 1 && replicas <= kReplicasMax
              ? absl::OkStatus()
@@ -274,9 +293,11 @@ absl::Status CheckEnoughNodes(const KeyspacePolicy& policy, size_t nodes) {
 }
 
 bool SamePolicy(const KeyspacePolicy& a, const KeyspacePolicy& b) {
-  return std::ranges::all_of(KeyspaceSettings(), [&](const KeyspaceSetting& setting) {
-    return setting.GetOrDefault(a) == setting.GetOrDefault(b);
-  });
+  return SameRegions(a.regions(), b.regions()) &&
+         SameRegions(a.read_replicas(), b.read_replicas()) &&
+         std::ranges::all_of(KeyspaceSettings(), [&](const KeyspaceSetting& setting) {
+           return setting.GetOrDefault(a) == setting.GetOrDefault(b);
+         });
 }
 
 KeyspacePolicy StricterOf(const KeyspacePolicy& a, const KeyspacePolicy& b) {
@@ -285,7 +306,7 @@ KeyspacePolicy StricterOf(const KeyspacePolicy& a, const KeyspacePolicy& b) {
     const auto rank = [&](const KeyspacePolicy& of) -> uint64_t {
       const uint64_t value = setting.GetOrDefault(of);
       return setting.syntax == KeyspaceSetting::Syntax::kQuorum
-                 ? OwnersIn(static_cast<kv::v1::QuorumSize>(value), b.replicas())
+                 ? FewestOwnersIn(static_cast<kv::v1::QuorumSize>(value), b)
                  : value;
     };
     if (setting.AppliesTo(b) && ((setting.alter == Alter::kLowerValue && rank(a) < rank(b)) ||
@@ -308,6 +329,18 @@ KeyspacePolicy StricterOf(const KeyspacePolicy& a, const KeyspacePolicy& b) {
 }
 
 absl::Status CheckAlteration(const KeyspacePolicy& from, const KeyspacePolicy& to) {
+  if (!SameRegions(from.regions(), to.regions()) ||
+      !SameRegions(from.read_replicas(), to.read_replicas())) {
+    return InvalidField("policy.regions",
+                        "must be changed separately, by ResizeKeyspace or RepartitionKeyspace "
+                        "(kvctl keyspace alter)");
+  }
+  // Neither kind of quorum overlaps the other, so no policy is safe for the time between them.
+  if (HasRegionalQuorums(from) != HasRegionalQuorums(to)) {
+    return InvalidField("policy.write_quorum",
+                        "only a copy switches to or from local and each quorums, by "
+                        "RepartitionKeyspace (kvctl keyspace alter with only --read and --write)");
+  }
   absl::Status not_yet;
   for (const KeyspaceSetting& setting : KeyspaceSettings()) {
     if (setting.can_be_altered() || setting.GetOrDefault(from) == setting.GetOrDefault(to)) {

@@ -35,8 +35,11 @@ inline constexpr size_t kKeyspaceNameBytesMax = 64;
                                     const kv::v1::KeyspacePolicy& policy);
 
 [[nodiscard]] bool IsQuorum(const kv::v1::Keyspace& keyspace);
-// Returns the number of owners that form a quorum of this size.
+// Returns the number of owners that form a quorum of this size, which must not be regional.
 [[nodiscard]] uint32_t OwnersIn(kv::v1::QuorumSize size, uint32_t replicas);
+// Returns the fewest owners that form a quorum of any size.
+[[nodiscard]] uint32_t FewestOwnersIn(kv::v1::QuorumSize size,
+                                      const kv::v1::KeyspacePolicy& policy);
 
 // Fails if the complete policy needs more replicas than there are nodes.
 [[nodiscard]] absl::Status CheckEnoughNodes(const kv::v1::KeyspacePolicy& policy, size_t nodes);

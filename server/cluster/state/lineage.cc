@@ -58,7 +58,8 @@ std::map<uint64_t, std::string> ReplicaNamesOn(NodeId node, const ClusterState& 
   std::map<uint64_t, std::string> names;
   for (const kv::v1::Keyspace& keyspace : state.keyspaces()) {
     for (const kv::v1::PartitionPlacement& placement : keyspace.partitions()) {
-      for (const auto* replicas : {&placement.replicas(), &placement.coming()}) {
+      for (const auto* replicas :
+           {&placement.replicas(), &placement.coming(), &placement.read_replicas()}) {
         for (const kv::v1::ReplicaRef& replica : *replicas) {
           if (NodeId(replica.node_id()) == node) {
             names[replica.incarnation()] =

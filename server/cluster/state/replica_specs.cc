@@ -48,6 +48,14 @@ std::optional<ReplicaSpec> SpecOf(const PartitionPlacement& placement, size_t fo
   }
   std::sort(spec.joined.begin(), spec.joined.end());
   std::sort(spec.target_voters.begin(), spec.target_voters.end());
+  for (const ReplicaRef& replica : placement.read_replicas()) {  // incarnations only grow
+    spec.read_replicas.emplace_back(replica.incarnation(), replica.node_id());
+  }
+  if (const ReplicaRef* const own = ReplicaOn(node_id, placement.read_replicas())) {
+    spec.self = ReplicaId(own->incarnation());
+    spec.founding = false;
+    return spec;
+  }
   // During a rebuild this node has two members. The first is the incoming one.
   const auto self = std::find_if(spec.members.begin(), spec.members.end(),
                                  [node_id](const auto& each) { return each.second == node_id; });
@@ -106,6 +114,24 @@ std::vector<ReplicaSpec> OwnerSpecsOf(const PartitionPlacement& placement, NodeI
     }
   }
   return specs;
+}
+
+void AddRegions(const internal::v1::ClusterState& state, const kv::v1::KeyspacePolicy& policy,
+                NodeId self, ReplicaSpec* spec) {
+  const auto rank = [&](NodeId node) {
+    return RankOfRegion(policy.regions(), RegionOfNode(state, node.value()));
+  };
+  for (const auto& [member, node] : spec->members) {
+    spec->members_in_better_regions += rank(node) < rank(self) ? 1 : 0;
+  }
+  if (HasRegionalQuorums(policy)) {
+    spec->region_owners.push_back(spec->self);
+    for (const auto& [owner, node] : spec->other_owners) {
+      if (rank(node) == rank(self)) {
+        spec->region_owners.push_back(owner);
+      }
+    }
+  }
 }
 
 // A copy reads the changes of its source. After the cutover, watches read those of both sides for
@@ -182,8 +208,7 @@ std::vector<ReplicaSpec> SpecsOf(const internal::v1::ClusterState& state, NodeId
     for (const PartitionPlacement& placement : keyspace.partitions()) {
       // Of a large cluster's partitions a node has few, and this runs with each change of the
       // state.
-      if (ReplicaOn(node_id, placement.replicas()) == nullptr &&
-          ReplicaOn(node_id, placement.coming()) == nullptr) {
+      if (!HoldsReplica(node_id, placement)) {
         continue;
       }
       std::vector<ReplicaSpec> here;
@@ -208,6 +233,9 @@ std::vector<ReplicaSpec> SpecsOf(const internal::v1::ClusterState& state, NodeId
             IsBuffered(keyspace.change().from()) && !keyspace.change().catching_up();
         spec.routing = RoutingRuleOf(keyspace);
         spec.cache = CacheSpecOf(keyspace);
+        if (!keyspace.policy().regions().empty()) {
+          AddRegions(state, keyspace.policy(), node_id, &spec);
+        }
         specs.push_back(std::move(spec));
       }
     }

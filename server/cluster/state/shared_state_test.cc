@@ -7,6 +7,7 @@
 #include "gtest/gtest.h"
 #include "server/cluster/state/cluster_delta.h"
 #include "server/cluster/state/drawn_changes.h"
+#include "server/replication/feature_level.h"
 
 namespace quorate {
 namespace {
@@ -40,7 +41,7 @@ void ExpectAllGroupsFound(const SharedState& shared) {
 
 TEST(SharedStateTest, AfterChangesItIsWhatTheWholeStateWouldBe) {
   for (uint64_t seed = 1; seed <= 20; ++seed) {
-    fakes::DrawnChanges changes(seed);
+    fakes::DrawnChanges changes(seed, seed % 2 == 0 ? kFeatureLevelKnown : 9);
     auto shared = std::make_shared<const SharedState>(changes.state());
     const auto first = shared;
     const std::string as_it_was = first->get().SerializeAsString();

@@ -66,6 +66,17 @@ const ReplicaRef* ReplicaOn(NodeId node_id,
   return found == replicas.end() ? nullptr : &*found;
 }
 
+bool HoldsReplica(NodeId node_id, const PartitionPlacement& placement) {
+  return ReplicaOn(node_id, placement.replicas()) != nullptr ||
+         ReplicaOn(node_id, placement.coming()) != nullptr ||
+         ReplicaOn(node_id, placement.read_replicas()) != nullptr;
+}
+
+std::string_view RegionOfNode(const ClusterState& state, uint64_t node_id) {
+  const auto* const record = FindNode(state, NodeId(node_id));
+  return record == nullptr ? std::string_view() : RegionOfZone(record->node().zone());
+}
+
 GroupPlace FindGroupPlace(const ClusterState& state, uint64_t group_id) {
   for (const kv::v1::Keyspace& keyspace : state.keyspaces()) {
     if (const PartitionPlacement* placement = AtItsNumber(keyspace, group_id)) {
@@ -94,9 +105,11 @@ std::optional<PartitionPlacement> PlacementOf(const ClusterState& state, uint64_
   return placement == nullptr ? std::nullopt : std::make_optional(*placement);
 }
 
-uint32_t UndrainedNodeCount(const internal::v1::ClusterState& state) {
-  return static_cast<uint32_t>(std::ranges::count_if(
-      state.nodes(), [](const auto& record) { return !record.node().drained(); }));
+uint32_t UndrainedNodeCount(const internal::v1::ClusterState& state, std::string_view region) {
+  return static_cast<uint32_t>(std::ranges::count_if(state.nodes(), [region](const auto& record) {
+    return !record.node().drained() &&
+           (region.empty() || RegionOfZone(record.node().zone()) == region);
+  }));
 }
 
 std::map<NodeId, uint64_t> ReplicaCounts(const internal::v1::ClusterState& state) {
@@ -117,6 +130,14 @@ std::map<NodeId, uint64_t> ReplicaCounts(const internal::v1::ClusterState& state
     }
   }
   return counts;
+}
+
+bool HoldsReadReplica(const internal::v1::ClusterState& state, NodeId node_id) {
+  return std::ranges::any_of(state.keyspaces(), [node_id](const kv::v1::Keyspace& keyspace) {
+    return std::ranges::any_of(keyspace.partitions(), [node_id](const PartitionPlacement& each) {
+      return ReplicaOn(node_id, each.read_replicas()) != nullptr;
+    });
+  });
 }
 
 }  // namespace quorate

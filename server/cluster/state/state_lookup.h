@@ -33,6 +33,11 @@ inline constexpr GroupId kMetaGroup{0};
 // Returns the replica on this node, or null. The pointer is valid until the list changes.
 [[nodiscard]] const kv::v1::ReplicaRef* ReplicaOn(
     NodeId node_id, const google::protobuf::RepeatedPtrField<kv::v1::ReplicaRef>& replicas);
+// Returns whether the node has a current, incoming or read replica of the partition.
+[[nodiscard]] bool HoldsReplica(NodeId node_id, const kv::v1::PartitionPlacement& placement);
+// Returns an empty name for an unknown node. The result is valid until the state changes.
+[[nodiscard]] std::string_view RegionOfNode(const internal::v1::ClusterState& state,
+                                            uint64_t node_id);
 
 // A group's keyspace and placement. Both are null for an unknown group and for the meta group. The
 // pointers are valid until the state changes.
@@ -47,11 +52,14 @@ struct GroupPlace {
     const internal::v1::ClusterState& state, uint64_t group_id);
 
 // Returns how many nodes may take replicas. A removed node counts as drained.
-[[nodiscard]] uint32_t UndrainedNodeCount(const internal::v1::ClusterState& state);
+// An empty `region` means all.
+[[nodiscard]] uint32_t UndrainedNodeCount(const internal::v1::ClusterState& state,
+                                          std::string_view region = {});
 
 // Returns how many groups, including the meta group, have or are getting a replica on each node.
-// Nodes without any are absent.
+// Nodes without any are absent. Read replicas do not count.
 [[nodiscard]] std::map<NodeId, uint64_t> ReplicaCounts(const internal::v1::ClusterState& state);
+[[nodiscard]] bool HoldsReadReplica(const internal::v1::ClusterState& state, NodeId node_id);
 
 }  // namespace quorate
 

@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <chrono>
 
+#include "proto/regions.h"
 #include "server/front/credentials.h"
 #include "server/runtime/tls/grpc_port.h"
 
@@ -59,6 +60,9 @@ std::shared_ptr<const internal::v1::Caller> CallerOf(const grpc::ServerContext& 
   const auto& metadata = server_context.client_metadata();
   if (const auto found = metadata.find("authorization"); found != metadata.end()) {
     credentials.authorization.emplace(found->second.data(), found->second.size());
+  }
+  if (const auto found = metadata.find(kRegionMetadata); found != metadata.end()) {
+    credentials.region = std::string_view(found->second.data(), found->second.size());
   }
   return CallerOf(std::move(credentials));
 }

@@ -42,6 +42,9 @@ void SetReceiptAndSession(const Message& message, HttpAnswer* answer) {
     if (!message.receipt().linearizable() && message.receipt().has_age_max_ms()) {
       answer->headers["Quorate-Age-Max-Ms"] = std::to_string(message.receipt().age_max_ms());
     }
+    if (!message.receipt().region().empty()) {
+      answer->headers["Quorate-Region"] = message.receipt().region();
+    }
   }
   if (message.has_session_token()) {
     const std::string token = ToHex(message.session_token().SerializeAsString());

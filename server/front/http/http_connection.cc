@@ -131,8 +131,10 @@ void HttpConnection::Credit(size_t bytes) {
   }
 }
 
-std::shared_ptr<const internal::v1::Caller> HttpConnection::CallerWith(const HttpHead& head) const {
+std::shared_ptr<const internal::v1::Caller> HttpConnection::CallerWith(
+    const HttpHead& head, std::string_view region) const {
   Credentials credentials = socket_.credentials();
+  credentials.region = region;
   if (const std::string* const header = head.Header("authorization")) {
     credentials.authorization = *header;
   }

@@ -66,7 +66,8 @@ class HttpConnection {
   [[nodiscard]] bool ClientIsGone() const;
   [[nodiscard]] bool LacksTls() const { return socket_.LacksTls(); }
   // Returns the caller of this request, never null.
-  [[nodiscard]] std::shared_ptr<const internal::v1::Caller> CallerWith(const HttpHead& head) const;
+  [[nodiscard]] std::shared_ptr<const internal::v1::Caller> CallerWith(
+      const HttpHead& head, std::string_view region = {}) const;
   // Returns the time at which the head was complete.
   [[nodiscard]] MonotonicTime arrived() const { return arrived_; }
   [[nodiscard]] const Clock& clock() const { return *clock_; }

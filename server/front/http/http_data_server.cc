@@ -200,7 +200,7 @@ class DataCall {
       allowed.Update(EndedEarly(kv::v1::REASON_DEADLINE, /*maybe_done=*/false,
                                 "the timeout passed while the request was queued"));
     }
-    return pending->Run({.caller = connection_->CallerWith(*head_),
+    return pending->Run({.caller = connection_->CallerWith(*head_, request_.region),
                          .deadline = deadline,
                          .refusal = std::move(allowed)},
                         *connection_);

@@ -193,7 +193,9 @@ void TakeHeaderParameters(bool reads, QueryParameters* query, kv::v1::RequestHea
   std::vector<std::pair<std::string, kv::v1::QuorumSize>> sizes = {
       {"one", kv::v1::QUORUM_SIZE_ONE},
       {"quorum", kv::v1::QUORUM_SIZE_QUORUM},
-      {"all", kv::v1::QUORUM_SIZE_ALL}};
+      {"all", kv::v1::QUORUM_SIZE_ALL},
+      {"local", kv::v1::QUORUM_SIZE_LOCAL},
+      {"each", kv::v1::QUORUM_SIZE_EACH}};
   for (int owners = kv::v1::QUORUM_SIZE_ONE; owners <= kv::v1::QUORUM_SIZE_SEVEN; ++owners) {
     sizes.emplace_back(std::to_string(owners), static_cast<kv::v1::QuorumSize>(owners));
   }
@@ -458,6 +460,7 @@ absl::StatusOr<HttpRequest> TranslateHttpRequest(const HttpHead& head) {
   if (!parts->watches) {
     TakeTimeout(&query, &request);
     TakeHeaderParameters(reads, &query, &header);
+    request.region = query.Bytes("region").value_or("");
   }
   if (parts->watches) {
     auto& watch = request.call.emplace<kv::v1::WatchRequest>();

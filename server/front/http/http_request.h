@@ -45,6 +45,7 @@ struct HttpRequest {
       call;
   HttpConditions conditions;
   std::optional<Duration> timeout;
+  std::string region;  // the client's; may be empty
 };
 
 // Anything unsupported fails as "not done", naming the parameter, the header, "path" or "method".

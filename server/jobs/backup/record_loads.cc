@@ -130,7 +130,7 @@ Coroutine<kv::v1::LoadRecordsResponse> LoadRecords(PartitionClient* partition_cl
   uint64_t loaded = kAllLoaded;
   if (IsQuorum(*place.keyspace)) {
     const QuorumPartition partition =
-        QuorumPartitionIn(*view, *place.keyspace, *place.placement, kv::v1::QUORUM_SIZE_ALL);
+        QuorumPartitionIn(*view, *place.keyspace, *place.placement, {kv::v1::QUORUM_SIZE_ALL});
     const Command command = MergesOf(partition, now_us, &request);
     loaded = partition.owners.empty() ? 0 : loaded;
     CO_TRY(ForEachIndex(partition.owners.size(), partition.owners.size(), [&](size_t i) {

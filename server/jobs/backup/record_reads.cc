@@ -28,6 +28,9 @@ constexpr Duration kOwnerPageTime = std::chrono::milliseconds(500);
 
 // Returns N - W + 1, for the lowest W that a write may have had.
 kv::v1::QuorumSize OverlappingReadQuorum(const kv::v1::Keyspace& keyspace) {
+  if (HasRegionalQuorums(keyspace.policy())) {
+    return kv::v1::QUORUM_SIZE_EACH;
+  }
   const uint32_t replicas = keyspace.policy().replicas();
   const kv::v1::KeyspacePolicy& before =
       keyspace.has_change() ? keyspace.change().from() : keyspace.policy();
@@ -65,7 +68,7 @@ Coroutine<RecordPage> RecordReads::Read(SharedView view, GroupPlace place,
     co_return co_await ReadReplicas(place, ReplicaRequestOf(request), deadline);
   }
   QuorumPartition partition = QuorumPartitionIn(*view, *place.keyspace, *place.placement,
-                                                OverlappingReadQuorum(*place.keyspace));
+                                                {OverlappingReadQuorum(*place.keyspace)});
   partition.sloppy = false;
   co_return co_await ReadOwners(std::move(partition), std::move(request), deadline);
 }
@@ -124,9 +127,10 @@ Coroutine<RecordPage> RecordReads::ReadOwners(QuorumPartition partition, ReadRec
   if (!keys.ok() || !keys->stand_ins.empty()) {
     co_return MakeError(
         kReplicaIsBehind, kv::v1::OUTCOME_NOT_DONE,
-        fmt::format("a backup of {} needs {} of its owners: {}",
+        fmt::format("a backup of {} needs {} of its owners{}: {}",
                     parts_.partition_client->NameOf(GroupId(partition.group)),
-                    partition.read_quorum,
+                    partition.in_each_region ? "most" : fmt::to_string(partition.read_quorum),
+                    partition.in_each_region ? " in each region" : "",
                     keys.ok() ? "too few answer" : std::string(keys.status().message())));
   }
   RecordPage page;

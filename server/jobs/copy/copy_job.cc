@@ -319,7 +319,7 @@ std::vector<CopyJob::Member> CopyJob::MembersOf(const ClusterView& view,
       continue;
     }
     for (const QuorumPartition::Owner& owner :
-         QuorumPartitionIn(view, keyspace, placement, kv::v1::QUORUM_SIZE_ALL).owners) {
+         QuorumPartitionIn(view, keyspace, placement, {kv::v1::QUORUM_SIZE_ALL}).owners) {
       members.push_back({.group = GroupOfOwner(owner.replica), .node = owner.node});
     }
   }

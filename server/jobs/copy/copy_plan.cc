@@ -94,14 +94,21 @@ absl::StatusOr<KeyspacePolicy> PolicyAfterCopy(KeyspacePolicy policy,
   asked.set_partitions(request.partitions());
   asked.set_replication(request.replication());
   asked.set_replicas(request.replicas());
+  asked.set_read_quorum(request.read_quorum());
+  asked.set_write_quorum(request.write_quorum());
+  RETURN_IF_ERROR(ChangeRegions(request.regions(), &policy));
   policy.MergeFrom(asked);
+  if (policy.replication() != kv::v1::REPLICATION_QUORUM &&
+      (request.read_quorum() != 0 || request.write_quorum() != 0)) {
+    return InvalidField("read_quorum", "needs replication = quorum; raft always uses a majority");
+  }
   for (const KeyspaceSetting& setting : KeyspaceSettings()) {
     if (!setting.AppliesTo(policy)) {
       setting.Set(0, &policy);
     }
   }
   if (policy.replication() != kv::v1::REPLICATION_QUORUM && request.replicas() == 0 &&
-      policy.replicas() % 2 == 0) {
+      policy.regions().empty() && policy.replicas() % 2 == 0) {
     return InvalidField(
         "replicas",
         fmt::format("are {}, and raft needs 1, 3, 5 or 7: add --replicas", policy.replicas()));
@@ -157,8 +164,10 @@ std::vector<std::string> PartitionAdvice(const internal::v1::ClusterState& state
         PartitionsFor(bytes, std::max(kAdvisedPartitionBytesMax, policy.split_above_bytes()),
                       policy.partitions());
     const uint32_t by_nodes =
-        std::min(policy.partitions() * kPartitionsFactorMax,
-                 std::bit_ceil((node_count + policy.replicas() - 1) / policy.replicas()));
+        !policy.regions().empty()
+            ? 0
+            : std::min(policy.partitions() * kPartitionsFactorMax,
+                       std::bit_ceil((node_count + policy.replicas() - 1) / policy.replicas()));
     if (std::max(by_size, by_nodes) > policy.partitions()) {
       advice.push_back(fmt::format(
           "keyspace {0} {1}: consider kvctl keyspace alter {0} --partitions {2}", keyspace.name(),

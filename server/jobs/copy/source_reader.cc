@@ -75,7 +75,8 @@ Coroutine<RecordPage> SourceReader::Next(SharedView view, GroupPlace place, Quer
     co_return co_await NextOfRaft(place, query);
   }
   co_return co_await NextOfOwners(
-      QuorumPartitionIn(*view, *place.keyspace, *place.placement, kv::v1::QUORUM_SIZE_ALL), query);
+      QuorumPartitionIn(*view, *place.keyspace, *place.placement, {kv::v1::QUORUM_SIZE_ALL}),
+      query);
 }
 
 uint64_t SourceReader::GroupTimeUs() const {
@@ -169,7 +170,9 @@ Coroutine<SourceReader::Pages> SourceReader::AskOwners(const QuorumPartition* pa
                                                        ReplicaRecordsRequest request, Query query) {
   Pages pages(partition->owners.size());
   if (pages.empty()) {
-    co_return absl::UnavailableError("all owners of a partition were removed");
+    co_return absl::UnavailableError(
+        "all owners of a partition were removed: start nodes in its regions, where it restarts "
+        "empty, or drop the keyspace and restore it");
   }
   CO_TRY(ForEachIndex(pages.size(), pages.size(), [&](size_t i) {
     return AskOwner(partition->owners[i], request, query, &pages[i]);

@@ -260,8 +260,7 @@ std::optional<Refusal> Group::WhyNoMoreReads() const {
 void Group::ReadApplied(std::shared_ptr<ReadRequest> request) {
   auto refusal = fault_.empty() ? WhyNoMoreReads() : WhyNotServed();
   // A new replica must not report keys as absent just because it has not received them.
-  if (handed_over_.IsZero() &&
-      std::binary_search(spec_.joined.begin(), spec_.joined.end(), spec_.self)) {
+  if (AwaitsFirstData(spec_, node_.configuration(), /*has_applied=*/!handed_over_.IsZero())) {
     refusal = Refusal{.reason = kv::v1::REASON_NO_LEADER,
                       .message = "this replica is new, and has no data yet"};
   }
@@ -462,9 +461,12 @@ void Group::Emit(raft::Ready ready, MonotonicTime now, TurnOutput* out) {
 void Group::OfferSnapshots(const std::vector<ReplicaId>& followers, MonotonicTime now) {
   for (const ReplicaId follower : followers) {
     if (const NodeId node = NodeOf(follower); !node.IsZero()) {
-      snapshots_.Offer(
-          {.group = spec_.group, .from = spec_.self, .to = follower, .leader_term = node_.term()},
-          node);
+      snapshots_.Offer({.group = spec_.group,
+                        .from = spec_.self,
+                        .to = follower,
+                        .leader_term = node_.term(),
+                        .to_read_replica = spec_.IsReadReplica(follower)},
+                       node);
     } else {
       node_.ReportSnapshot(follower, std::nullopt, now);
     }
@@ -567,11 +569,13 @@ void Group::AllowAppends(const AppendBudget& budget) {
     return;
   }
   node_.SlowChunksBy(context_->runtime.pressure->bulk_slowdown());
-  for (const auto& [member, node] : spec_.members) {
-    // An exhausted node drops commands, but may take the empty entry that lets a leader serve
-    // reads.
-    if (member != spec_.self) {
-      node_.AllowAppends(member, IsExhausted(node) ? 1 : budget.Allowance(spec_.group, node));
+  for (const auto* const replicas : {&spec_.members, &spec_.read_replicas}) {
+    for (const auto& [member, node] : *replicas) {
+      // An exhausted node drops commands, but may take the empty entry that lets a leader serve
+      // reads.
+      if (member != spec_.self) {
+        node_.AllowAppends(member, IsExhausted(node) ? 1 : budget.Allowance(spec_.group, node));
+      }
     }
   }
 }

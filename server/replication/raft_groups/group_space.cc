@@ -341,14 +341,14 @@ void Group::TruncateLog(raft::RaftStatus status, MonotonicTime now) {
   status.applied = std::min(status.applied, storable);
   // After the status: a snapshot that is opened from now on has all that was applied then.
   const bool sends_snapshot = slot_->snapshots_open > 0;
-  const raft::LogIndex last =
-      log_compaction_.Poll(status,
-                           {.log_bytes = log_->ByteSize(),
-                            .last_by_size = std::min(log_->LastBefore(keep_bytes), storable),
-                            .flushed = context_->data->FlushedIndex(spec_.self),
-                            .sends_snapshot = sends_snapshot,
-                            .moves = spec_.moving && IsLeader()},
-                           now);
+  const raft::LogIndex last = log_compaction_.Poll(
+      status,
+      {.log_bytes = log_->ByteSize(),
+       .last_by_size = std::min(log_->LastBefore(keep_bytes), storable),
+       .flushed = context_->data->FlushedIndex(spec_.self),
+       .sends_snapshot = sends_snapshot,
+       .moves = IsLeader() && (spec_.moving || HasStrayed(spec_, status.configuration))},
+      now);
   if (!last.IsZero() && node_.CompactTo(last)) {
     log_compaction_.Drop(last);
     LogDebug("replica/log_cut", {{"group", spec_.group.value()}, {"behind", last.value()}});

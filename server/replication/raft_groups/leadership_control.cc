@@ -1,8 +1,11 @@
 #include "server/replication/raft_groups/leadership_control.h"
 
 #include <algorithm>
+#include <iterator>
+#include <span>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "fmt/format.h"
 #include "server/runtime/log.h"
@@ -22,6 +25,13 @@ auto RankOf(ReplicaId replica, const ReplicaSpec& spec, const ImpairedNodes& imp
   return (node.IsZero() ? Impairment{.dead = true} : ImpairmentOf(impaired, node)).Rank();
 }
 
+// Returns the members that should lead rather than this one if they are as healthy, the best first.
+auto PreferredTo(const ReplicaSpec& spec) {
+  const bool is_first = spec.members.empty() || spec.members.front().first == spec.self;
+  return std::span(spec.members)
+      .first(is_first ? 0 : std::max<size_t>(spec.members_in_better_regions, 1));
+}
+
 }  // namespace
 
 bool HasBetterLeader(const ReplicaSpec& spec, const raft::Configuration& members,
@@ -29,7 +39,9 @@ bool HasBetterLeader(const ReplicaSpec& spec, const raft::Configuration& members
   const auto own = RankOf(spec.self, spec, impaired);
   return !spec.members.empty() && std::ranges::any_of(members.voters, [&](ReplicaId voter) {
     const auto rank = RankOf(voter, spec, impaired);
-    return rank < own || (rank == own && voter != spec.self && voter == spec.members.front().first);
+    return rank < own ||
+           (rank == own && std::ranges::count(PreferredTo(spec), voter,
+                                              &std::pair<ReplicaId, NodeId>::first) != 0);
   });
 }
 
@@ -69,7 +81,7 @@ void LeadershipControl::Transfer(std::shared_ptr<TransferRequest> request, const
   const auto member = std::find_if(spec.members.begin(), spec.members.end(), [&](const auto& each) {
     return each.second == request->to_node();
   });
-  absl::Status asked = absl::InvalidArgumentError("it holds no replica of this partition");
+  absl::Status asked = absl::InvalidArgumentError("it holds no voting replica of this partition");
   if (member != spec.members.end()) {
     asked = transferring_ == nullptr && handing_over_ == nullptr
                 ? node->TransferLeadership(member->first, now)
@@ -179,9 +191,13 @@ void LeadershipControl::YieldIfImpaired(const ReplicaSpec& spec, bool awaits_spa
 
 void LeadershipControl::ReturnToPreferred(const ReplicaSpec& spec, raft::RaftNode* node,
                                           MonotonicTime now, absl::FunctionRef<void()> before) {
-  const ReplicaId wanted = spec.members.empty() ? ReplicaId() : spec.members.front().first;
-  if (!Leads(*node) || wanted == spec.self || handing_over_ != nullptr || spec.moving ||
-      RankOf(wanted, spec, *impaired_) > RankOf(spec.self, spec, *impaired_)) {
+  std::vector<std::pair<ReplicaId, NodeId>> wanted;
+  if (Leads(*node) && handing_over_ == nullptr && !spec.moving) {
+    std::ranges::copy_if(PreferredTo(spec), std::back_inserter(wanted), [&](const auto& member) {
+      return RankOf(member.first, spec, *impaired_) <= RankOf(spec.self, spec, *impaired_);
+    });
+  }
+  if (wanted.empty()) {
     preferred_.Restart();
     expected_match_.reset();
     return;
@@ -191,7 +207,10 @@ void LeadershipControl::ReturnToPreferred(const ReplicaSpec& spec, raft::RaftNod
   }
   const raft::RaftStatus status = node->Status();
   // Under writes, a distant follower has at best the commit index of one round trip ago.
-  const Duration round_trip = context_->round_trips->To(spec.members.front().second);
+  Duration round_trip = Duration::zero();
+  for (const auto& [member, its_node] : wanted) {
+    round_trip = std::max(round_trip, context_->round_trips->To(its_node));
+  }
   if (!expected_match_ && round_trip > Duration::zero()) {
     expected_match_ = status.commit;
     next_fitness_check_ = now + round_trip + kFollowerWriteTime;
@@ -199,18 +218,19 @@ void LeadershipControl::ReturnToPreferred(const ReplicaSpec& spec, raft::RaftNod
   }
   const raft::LogIndex expected = std::exchange(expected_match_, {}).value_or(status.commit);
   next_fitness_check_ = now + kFitnessCheckInterval;
-  const bool fit = std::any_of(status.followers.begin(), status.followers.end(),
-                               [&](const raft::FollowerProgress& member) {
-                                 return member.replica == wanted && member.recently_active &&
-                                        !member.log_unavailable && member.match >= expected;
-                               });
-  if (!preferred_.IsDue(fit, now)) {
+  const auto fit = std::ranges::find_if(wanted, [&](const auto& each) {
+    return std::ranges::any_of(status.followers, [&](const raft::FollowerProgress& member) {
+      return member.replica == each.first && member.recently_active && !member.log_unavailable &&
+             member.match >= expected;
+    });
+  });
+  if (!preferred_.IsDue(fit != wanted.end(), now)) {
     return;
   }
   before();
-  if (node->TransferLeadership(wanted, now).ok()) {
+  if (node->TransferLeadership(fit->first, now).ok()) {
     LogDebug("replica/returns_leadership",
-             {{"group", spec.group.value()}, {"to", spec.members.front().second.value()}});
+             {{"group", spec.group.value()}, {"to", fit->second.value()}});
   }
 }
 

@@ -62,7 +62,8 @@ class LeadershipControl {
   void YieldIfImpaired(const ReplicaSpec& spec, bool awaits_space, raft::RaftNode* node,
                        MonotonicTime now, absl::FunctionRef<void()> before);
   // Transfers to the preferred leader when that is due, which spreads leaders as the planner
-  // intends. It calls `before` while this replica still accepts proposals.
+  // intends. While that is unfit, a voter in a better region takes its place. It calls `before`
+  // while this replica still accepts proposals.
   void ReturnToPreferred(const ReplicaSpec& spec, raft::RaftNode* node, MonotonicTime now,
                          absl::FunctionRef<void()> before);
 

@@ -1,5 +1,6 @@
 #include "server/replication/raft_groups/membership_driver.h"
 
+#include <algorithm>
 #include <chrono>
 #include <vector>
 
@@ -14,12 +15,20 @@ constexpr Duration kReportInterval = std::chrono::seconds(1);
 
 }  // namespace
 
+bool AwaitsFirstData(const ReplicaSpec& spec, const raft::Configuration& configuration,
+                     bool has_applied) {
+  // Clients prefer a read replica at once, so it waits for the log up to its own admission.
+  return spec.IsReadReplica(spec.self)
+             ? !has_applied || std::ranges::count(configuration.learners, spec.self) == 0
+             : !has_applied && std::ranges::binary_search(spec.joined, spec.self);
+}
+
 bool HasStrayed(const ReplicaSpec& spec, const raft::Configuration& configuration) {
   // A higher epoch: it is the spec that is behind.
   return !spec.moving && !spec.target_voters.empty() &&
          configuration.epoch <= spec.placement_epoch &&
-         (configuration.voters != spec.target_voters || !configuration.learners.empty() ||
-          !configuration.outgoing.empty());
+         (configuration.voters != spec.target_voters ||
+          configuration.learners != spec.ReadReplicaIds() || !configuration.outgoing.empty());
 }
 
 bool MembershipDriver::Drive(const ReplicaSpec& spec, uint64_t log_bytes, raft::RaftNode* node,
@@ -33,9 +42,15 @@ bool MembershipDriver::Drive(const ReplicaSpec& spec, uint64_t log_bytes, raft::
     return false;
   }
   const raft::RaftStatus status = node->Status();
-  const auto next = NextMembership(status.configuration, spec.target_voters, spec.placement_epoch);
+  const auto next = NextMembership(status.configuration, spec.target_voters, spec.placement_epoch,
+                                   spec.ReadReplicaIds());
   if (next) {
-    if (spec.moving && !next->learners.empty() &&
+    const auto is_new = [&](ReplicaId learner) {
+      return spec.IsReadReplica(learner)
+                 ? std::ranges::count(status.configuration.learners, learner) == 0
+                 : spec.moving;
+    };
+    if (std::ranges::any_of(next->learners, is_new) &&
         WouldBeSentWhole(status.compacted_index, log_bytes)) {
       return false;
     }

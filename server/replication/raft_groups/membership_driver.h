@@ -13,6 +13,9 @@ namespace quorate {
 // Returns whether the membership differs from the placement although no move is in progress. That
 // happens when a recovered cluster state lacks a move that the group made. The leader undoes it.
 [[nodiscard]] bool HasStrayed(const ReplicaSpec& spec, const raft::Configuration& configuration);
+// Returns whether the replica has joined a group that had data, and has not received that yet.
+[[nodiscard]] bool AwaitsFirstData(const ReplicaSpec& spec,
+                                   const raft::Configuration& configuration, bool has_applied);
 
 // Moves a group's membership towards the target in the cluster state. Each call compares the target
 // with the log, so it resumes correctly after a leader change or a restart.

@@ -7,9 +7,11 @@ namespace quorate {
 
 std::optional<raft::Configuration> NextMembership(const raft::Configuration& now,
                                                   const std::vector<ReplicaId>& target,
-                                                  uint64_t epoch) {
+                                                  uint64_t epoch,
+                                                  const std::vector<ReplicaId>& read_replicas) {
   if (target.size() == 1 && now.outgoing == target && now.epoch < epoch) {
-    return raft::Configuration{.voters = target, .outgoing = {}, .learners = {}, .epoch = epoch};
+    return raft::Configuration{
+        .voters = target, .outgoing = {}, .learners = read_replicas, .epoch = epoch};
   }
   if (!now.outgoing.empty() || now.epoch > epoch) {
     return std::nullopt;
@@ -25,6 +27,8 @@ std::optional<raft::Configuration> NextMembership(const raft::Configuration& now
   } else {
     next.voters = now.voters;
   }
+  next.learners.insert(next.learners.end(), read_replicas.begin(), read_replicas.end());
+  std::ranges::sort(next.learners);
   if (next == now) {
     return std::nullopt;
   }

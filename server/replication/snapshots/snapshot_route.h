@@ -17,7 +17,8 @@ struct SnapshotRoute {
   GroupId group;
   ReplicaId from;  // the leader
   ReplicaId to;
-  raft::Term leader_term;  // when it was offered
+  raft::Term leader_term;        // when it was offered
+  bool to_read_replica = false;  // only the sender knows it
 };
 
 // A completely received snapshot. Destroying it deletes its file, so do that on a loop that may

@@ -77,11 +77,18 @@ void SnapshotSender::OnTick() {
 void SnapshotSender::OfferWaitingStreams(MonotonicTime now) {
   size_t taken = static_cast<size_t>(std::count_if(
       streams_.begin(), streams_.end(), [](const auto& entry) { return entry.second.offered; }));
+  // A new region's read replicas all want a snapshot at once, and must not delay a voter's rebuild.
+  auto for_read_replicas =
+      static_cast<int64_t>(std::max<size_t>(1, context_->options.snapshots_max / 2)) -
+      std::ranges::count_if(streams_, [](const auto& entry) {
+        return entry.second.offered && entry.second.route.to_read_replica;
+      });
   for (auto& [id, stream] : streams_) {
     if (taken >= context_->options.snapshots_max) {
       return;
     }
-    if (stream.offered || now < stream.not_before) {
+    if (stream.offered || now < stream.not_before ||
+        (stream.route.to_read_replica && --for_read_replicas < 0)) {
       continue;
     }
     stream.offered = true;

@@ -65,9 +65,13 @@ LeaderSearch::Step ForwardingContext::Next(const Destination& destination, Leade
   }
   std::vector<NodeId> nodes = NodesThatMayLead(*destination.placement);
   // Incoming replicas stay last for a read, since they may be far behind.
-  const auto current = static_cast<size_t>(destination.placement->replicas_size());
-  const auto preferred =
-      std::span(nodes).first(any_replica ? std::min(current, nodes.size()) : nodes.size());
+  auto current =
+      std::min(nodes.size(), static_cast<size_t>(destination.placement->replicas_size()));
+  for (int i = 0; any_replica && i < destination.placement->read_replicas_size(); ++i) {
+    nodes.emplace(nodes.begin() + static_cast<ptrdiff_t>(current++),
+                  destination.placement->read_replicas(i).node_id());
+  }
+  const auto preferred = std::span(nodes).first(any_replica ? current : nodes.size());
   std::ranges::rotate(preferred,
                       std::ranges::find(preferred, NodeId(named.load(std::memory_order_relaxed))));
   if (any_replica) {

@@ -33,7 +33,7 @@ SimClient::SimClient(SimScheduler* scheduler, SimNetwork* network, SimCluster* c
       transport_(
           scheduler, network, &clock_, name,
           [cluster](const std::string& address) { return cluster->Resolve(address); },
-          [cluster](const std::string& address) { return cluster->Detour(address); }),
+          [cluster](const std::string& address) { return cluster->Detour(address); }, region),
       core_(CoreOptions(std::move(endpoints), &transport_, &clock_, &executor_, seed, region)) {}
 
 SimClient::~SimClient() {

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "internal/v1/caller.pb.h"
 #include "proto/error_detail.h"
 #include "server/entry/incoming_request.h"
 #include "server/front/grpc/grpc_server.h"
@@ -109,8 +110,15 @@ void SimTransport::Carry(const std::string& address, const Request& request, Mon
       return;
     }
     server.entry->Tick();
+    auto caller = server.caller;
+    if (!region_.empty()) {
+      auto named = std::make_shared<internal::v1::Caller>(caller == nullptr ? internal::v1::Caller()
+                                                                            : *caller);
+      named->set_region(region_);
+      caller = std::move(named);
+    }
     std::make_shared<Incoming<Request, Response>>(this, server.entry, address, call, request)
-        ->Enter({.caller = server.caller, .deadline = server.clock->Now() + left},
+        ->Enter({.caller = std::move(caller), .deadline = server.clock->Now() + left},
                 ServiceFor<Request>(server));
   };
   network_->Deliver(name_, address, std::move(arrive), bytes);

@@ -46,13 +46,14 @@ class SimTransport final : public client::Transport {
 
   // `name` is the client's address in the network; `clock` the client's own.
   SimTransport(SimScheduler* scheduler, SimNetwork* network, const SimClock* clock,
-               std::string name, Resolve resolve, Detour detour)
+               std::string name, Resolve resolve, Detour detour, std::string region = "")
       : scheduler_(scheduler),
         network_(network),
         clock_(clock),
         name_(std::move(name)),
         resolve_(std::move(resolve)),
-        detour_(std::move(detour)) {}
+        detour_(std::move(detour)),
+        region_(std::move(region)) {}
 
   [[nodiscard]] std::unique_ptr<client::WatchChannel> Watch(
       const std::string& address, const kv::v1::WatchRequest& request) override;
@@ -81,6 +82,7 @@ class SimTransport final : public client::Transport {
   const std::string name_;
   const Resolve resolve_;
   const Detour detour_;
+  const std::string region_;
   uint64_t refused_as_full_ = 0;
 };
 

@@ -151,6 +151,25 @@ void ExplainRecovery(Context& context, const NodeStatuses& nodes, const Recovery
   }
 }
 
+std::string WhatStaysDown(const Recovery& recovery) {
+  const auto gone = std::ranges::count(recovery.losses, true, &Loss::stays_down);
+  std::string text = fmt::format(
+      "no sound replica answers for {}: bring their nodes back, or give them up (kvctl node "
+      "remove) and repeat this",
+      Counted(static_cast<size_t>(gone), "partition"));
+  if (!recovery.to_drain.empty()) {
+    text += fmt::format("; kvctl node drain gives up the read replicas on node {}",
+                        fmt::join(recovery.to_drain, ", "));
+  }
+  if (!recovery.without_nodes.empty()) {
+    text += fmt::format(
+        "; {} can restart only in its regions, which have no node: start some there first, or drop "
+        "and purge it, and restore it with other --regions",
+        fmt::join(recovery.without_nodes, ", "));
+  }
+  return text;
+}
+
 // Prints what `--all` did.
 absl::Status ReportRecovery(Context& context, const NodeStatuses& nodes, const Recovery& recovery,
                             bool dry_run) {
@@ -163,16 +182,9 @@ absl::Status ReportRecovery(Context& context, const NodeStatuses& nodes, const R
   }
   PrintLosses(context, recovery, dry_run);
   ExplainRecovery(context, nodes, recovery, dry_run);
-  const auto gone =
-      static_cast<size_t>(std::ranges::count(recovery.losses, true, &Loss::stays_down));
-  return gone == 0 || dry_run
+  return dry_run || std::ranges::none_of(recovery.losses, &Loss::stays_down)
              ? absl::OkStatus()
-             : CommandError(
-                   kExitCannotServe, "NO_REPLICA",
-                   fmt::format(
-                       "no sound replica answers for {}: bring their nodes back, or give them up "
-                       "(kvctl node remove) and repeat this",
-                       Counted(gone, "partition")));
+             : CommandError(kExitCannotServe, "NO_REPLICA", WhatStaysDown(recovery));
 }
 
 absl::Status RunClusterRecover(Context& context, const ClusterRecoverFlags& flags) {

@@ -11,6 +11,7 @@
 #include "fmt/format.h"
 #include "tools/kvctl/admin/cluster_survivor.h"
 #include "tools/kvctl/admin/partition_survivor.h"
+#include "tools/kvctl/admin/region_outlook.h"
 #include "tools/kvctl/output/wait_notice.h"
 
 namespace quorate::kvctl {
@@ -24,7 +25,7 @@ size_t FewestOwnersOfAWrite(const client::Policy& policy) {
   return policy.on_partition == client::OnPartition::kSloppy ? 0
          : policy.durability == client::Durability::kBuffered
              ? 1
-             : client::OwnersIn(policy.write_quorum, policy.replicas);
+             : client::OwnersIn(policy.write_quorum, policy);
 }
 
 // One run. Each step returns false if it has failed.
@@ -142,6 +143,34 @@ class DisasterRecovery {
     }));
   }
 
+  // Returns the sets of owners of which a write needs some: one for each region, or else all.
+  [[nodiscard]] std::vector<client::Partition> OwnerSetsOf(
+      const client::Policy& policy, const client::Partition& partition) const {
+    return client::HasRegionalQuorums(policy) ? SplitByRegion(partition, policy, nodes_.state)
+                                              : std::vector{partition};
+  }
+
+  [[nodiscard]] bool LacksMajority(const client::Policy& policy,
+                                   const client::Partition& partition) const {
+    return std::ranges::any_of(OwnerSetsOf(policy, partition),
+                               [this](const client::Partition& set) {
+                                 return 2 * SilentOwnersOf(set) >= set.replicas.size();
+                               });
+  }
+
+  [[nodiscard]] bool MayLoseWrites(const client::Policy& policy,
+                                   const client::Partition& partition) const {
+    if (!client::HasRegionalQuorums(policy) || policy.durability == client::Durability::kBuffered) {
+      return SilentOwnersOf(partition) >= FewestOwnersOfAWrite(policy);
+    }
+    const std::vector<client::Partition> sets = OwnerSetsOf(policy, partition);
+    const auto loses = [this](const auto& set) {
+      return 2 * SilentOwnersOf(set) > set.replicas.size();
+    };
+    return policy.write_quorum == client::QuorumSize::kLocal ? std::ranges::any_of(sets, loses)
+                                                             : std::ranges::all_of(sets, loses);
+  }
+
   bool FindLostMajorities(const client::KeyspaceInfo& keyspace) {
     for (const client::Partition& partition : keyspace.partitions) {
       if (std::string why = WhyAFailedStoreComesFirst(nodes_, partition); !why.empty()) {
@@ -152,10 +181,11 @@ class DisasterRecovery {
       return FindLostGroups(keyspace);
     }
     for (const client::Partition& partition : keyspace.partitions) {
-      const size_t silent = SilentOwnersOf(partition);
-      if (2 * silent >= partition.replicas.size() && silent < partition.replicas.size() &&
-          HasUserData(keyspace)) {
-        MarkForRemoval(partition);
+      for (const client::Partition& set : OwnerSetsOf(keyspace.policy, partition)) {
+        if (2 * SilentOwnersOf(set) >= set.replicas.size() &&
+            SilentOwnersOf(partition) < partition.replicas.size() && HasUserData(keyspace)) {
+          MarkForRemoval(set);
+        }
       }
     }
     return true;
@@ -222,22 +252,24 @@ class DisasterRecovery {
       if (keyspace.policy.replication != client::Replication::kQuorum) {
         continue;
       }
+      const client::Policy& before = keyspace.change ? keyspace.change->from : keyspace.policy;
       const size_t writers =
-          std::min(FewestOwnersOfAWrite(keyspace.policy),
-                   FewestOwnersOfAWrite(keyspace.change ? keyspace.change->from : keyspace.policy));
+          std::min(FewestOwnersOfAWrite(keyspace.policy), FewestOwnersOfAWrite(before));
       for (const client::Partition& partition : keyspace.partitions) {
         const size_t silent = SilentOwnersOf(partition);
         const bool affected = (writers == 0 && !plan_.to_remove.empty()) ||
                               silent == partition.replicas.size() ||
                               std::ranges::any_of(SilentNodesOf(partition), is_removed);
-        if (affected && (silent >= writers || 2 * silent >= partition.replicas.size())) {
+        const bool loses =
+            MayLoseWrites(keyspace.policy, partition) || MayLoseWrites(before, partition);
+        if (affected && (loses || LacksMajority(keyspace.policy, partition))) {
           plan_.losses.push_back({.keyspace = keyspace.name,
                                   .partition = partition.partition,
                                   .silent_nodes = SilentNodesOf(partition),
                                   .extent = silent == partition.replicas.size()
                                                 ? Loss::Extent::kEverything
-                                            : silent >= writers ? Loss::Extent::kSomeWrites
-                                                                : Loss::Extent::kNothing});
+                                            : loses ? Loss::Extent::kSomeWrites
+                                                    : Loss::Extent::kNothing});
         }
       }
     }
@@ -254,12 +286,27 @@ class DisasterRecovery {
         continue;
       }
       const client::KeyspaceInfo& keyspace = *FindKeyspace(nodes_.state, loss.keyspace);
-      loss.stays_down =
-          answering.empty() ||
-          !std::ranges::all_of(keyspace.partitions[loss.partition].replicas,
-                               [this](const auto& each) { return IsGivenUp(each.node_id); });
+      std::vector<client::Node> allowed = answering;
+      std::erase_if(allowed, [&regions = keyspace.policy.regions](const client::Node& node) {
+        return !regions.empty() && std::ranges::count(regions, RegionOfZone(node.zone),
+                                                      &client::RegionCount::name) == 0;
+      });
+      const client::Partition& partition = keyspace.partitions[loss.partition];
+      const auto is_given_up = [this](const auto& each) { return IsGivenUp(each.node_id); };
+      for (const client::ReplicaRef& replica : partition.read_replicas) {
+        if (!is_given_up(replica) &&
+            !std::ranges::find(nodes_.state.nodes, replica.node_id, &client::Node::id)->drained) {
+          plan_.to_drain.insert(replica.node_id);
+          loss.stays_down = true;
+        }
+      }
+      if (allowed.empty() && !keyspace.policy.regions.empty()) {
+        plan_.without_nodes.insert(keyspace.name);
+      }
+      loss.stays_down = loss.stays_down || allowed.empty() ||
+                        !std::ranges::all_of(partition.replicas, is_given_up);
       if (!loss.stays_down && keyspace.policy.replication != client::Replication::kQuorum) {
-        loss.survivor.node_id = answering[loss.partition % answering.size()].id;
+        loss.survivor.node_id = allowed[loss.partition % allowed.size()].id;
       }
     }
   }

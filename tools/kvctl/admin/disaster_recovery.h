@@ -38,6 +38,10 @@ struct Recovery {
 
   uint64_t state_from = 0;  // 0: the cluster state needs no recovery
   std::set<uint64_t> to_remove;
+  // Nodes whose read replicas are of no use or silent, and keep a partition from restarting empty.
+  std::set<uint64_t> to_drain;
+  // Keyspaces that cannot restart a partition, since no node of their regions answers.
+  std::set<std::string> without_nodes;
   std::vector<Loss> losses;
   std::vector<std::string> unexamined;  // hidden keyspaces of which a node listed no replicas
   bool may_have_changed = false;        // a step was applied, or may have been

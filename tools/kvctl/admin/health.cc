@@ -11,6 +11,7 @@
 #include "fmt/format.h"
 #include "tools/kvctl/admin/cluster_survivor.h"
 #include "tools/kvctl/admin/policy_text.h"
+#include "tools/kvctl/admin/region_outlook.h"
 #include "tools/kvctl/admin/task_rows.h"
 #include "tools/kvctl/output/encoding.h"
 #include "tools/kvctl/output/json.h"
@@ -51,6 +52,8 @@ class Holdings {
       }
     }
   }
+
+  [[nodiscard]] const client::ClusterState& state() const { return answers_.state; }
 
   [[nodiscard]] size_t SoundOf(const client::Partition& partition, bool needs_room) const {
     return static_cast<size_t>(
@@ -120,12 +123,15 @@ enum class Shortage : uint8_t {
   kRoom,
   kSome,
   kSnapshot,
+  kReadReplica,
   kNothing
 };
 
 Shortage ShortageWith(size_t sound, const client::Policy& policy,
                       const client::Partition& partition, const Holdings& holdings) {
-  if (sound == 0) {
+  const client::Partition readers{
+      .group_id = partition.group_id, .replicas = partition.read_replicas, .coming = {}};
+  if (sound == 0 && holdings.SoundOf(readers, /*needs_room=*/false) == 0) {
     return Shortage::kAll;
   }
   if (policy.replication == client::Replication::kRaft) {
@@ -136,20 +142,33 @@ Shortage ShortageWith(size_t sound, const client::Policy& policy,
       return Shortage::kLeader;
     }
   } else if (policy.on_partition != client::OnPartition::kSloppy &&
-             sound < std::max(client::OwnersIn(policy.read_quorum, policy.replicas),
-                              client::OwnersIn(policy.write_quorum, policy.replicas))) {
+             sound < std::max(client::OwnersIn(policy.read_quorum, policy),
+                              client::OwnersIn(policy.write_quorum, policy))) {
     return Shortage::kOwners;
   }
   if (sound < policy.replicas) {
     return Shortage::kSome;
   }
-  return holdings.AwaitsSnapshot(partition) ? Shortage::kSnapshot : Shortage::kNothing;
+  if (holdings.AwaitsSnapshot(partition)) {
+    return Shortage::kSnapshot;
+  }
+  return policy.read_replicas.empty() || holdings.SoundOf(readers, /*needs_room=*/true) >=
+                                             client::ReplicasOf({.regions = policy.read_replicas})
+             ? Shortage::kNothing
+             : Shortage::kReadReplica;
 }
 
 // Replicas on exhausted disks still vote and have their data, so they call for no recovery.
 Shortage ShortageOf(const client::Policy& policy, const client::Partition& partition,
                     const Holdings& holdings) {
   const auto lack = [&](bool needs_room) {
+    if (client::HasRegionalQuorums(policy) && holdings.SoundOf(partition, needs_room) != 0 &&
+        std::ranges::any_of(SplitByRegion(partition, policy, holdings.state()),
+                            [&](const auto& part) {
+                              return 2 * holdings.SoundOf(part, needs_room) <= part.replicas.size();
+                            })) {
+      return Shortage::kOwners;
+    }
     return ShortageWith(holdings.SoundOf(partition, needs_room), policy, partition, holdings);
   };
   return std::min(lack(/*needs_room=*/false), std::max(lack(/*needs_room=*/true), Shortage::kRoom));
@@ -170,6 +189,8 @@ std::string ShortageText(Shortage lack, size_t count) {
       return fmt::format("NO DISK SPACE for any write to {}", partitions);
     case Shortage::kSnapshot:
       return fmt::format("a replica waits for a snapshot in {}", partitions);
+    case Shortage::kReadReplica:
+      return partitions + " short of read replicas";
     case Shortage::kSome:
     case Shortage::kNothing:
       break;
@@ -185,7 +206,8 @@ void AddPartitionFindings(const NodeStatuses& answers, std::vector<Finding>* fin
     for (const auto& partition : keyspace.partitions) {
       // Each copy and each restore begins with partitions that have no leader yet.
       if (const Shortage lack = ShortageOf(keyspace.policy, partition, holdings);
-          lack != Shortage::kNothing && (lack != Shortage::kLeader || !is_hidden)) {
+          lack != Shortage::kNothing &&
+          (!is_hidden || (lack != Shortage::kLeader && lack != Shortage::kReadReplica))) {
         lacking[{is_hidden, lack}].push_back(
             fmt::format("{}/{}", keyspace.name, partition.partition));
       }
@@ -327,6 +349,13 @@ void AddNodeFindings(const NodeStatuses& answers, size_t index, std::vector<Find
     const double seconds = std::chrono::duration<double>(*status.clock_offset).count();
     add(Health::kDegraded, fmt::format(": its clock is {:.1f} s {} the others'", std::abs(seconds),
                                        seconds > 0 ? "ahead of" : "behind"));
+  }
+  if (node.announced_zone) {
+    add(Health::kDegraded,
+        fmt::format(
+            " was started with --zone '{}', and still counts as in {}, since it has replicas of "
+            "keyspaces with regions: restore the flag, or drain it before the restart",
+            Printable(*node.announced_zone), Printable(node.zone)));
   }
   AddDiskFinding(status, add);
   AddLoadFindings(node, status, add);
@@ -492,6 +521,7 @@ Json StatusJson(const NodeStatuses& answers, const NodeStatuses* before) {
                {"keyspaces", std::move(keyspaces)}};
   json.update(HealthJson(StatusFindings(answers)));
   json["settings"] = SettingsJson(answers.state.settings);
+  json["round_trips"] = RoundTripsJson(RoundTripsOf(answers));
   return json;
 }
 

@@ -174,7 +174,10 @@ size_t ReplicasAt(const client::ClusterState& state, uint64_t node_id) {
   size_t count = Holds(state.meta.replicas, node_id) || Holds(state.meta.coming, node_id) ? 1 : 0;
   for (const auto& keyspace : state.keyspaces) {
     for (const auto& partition : keyspace.partitions) {
-      count += Holds(partition.replicas, node_id) || Holds(partition.coming, node_id) ? 1 : 0;
+      count += Holds(partition.replicas, node_id) || Holds(partition.coming, node_id) ||
+                       Holds(partition.read_replicas, node_id)
+                   ? 1
+                   : 0;
     }
   }
   return count;

@@ -77,7 +77,9 @@ struct PartitionView {
 PartitionView ViewOf(const client::Partition& partition, const ReplicaStatuses& answers,
                      bool checksum) {
   PartitionView view;
-  for (const auto& ref : partition.replicas) {
+  std::vector<client::ReplicaRef> all = partition.replicas;
+  all.insert(all.end(), partition.read_replicas.begin(), partition.read_replicas.end());
+  for (const auto& ref : all) {
     const auto* status = StatusOf(answers, ref.node_id, partition.group_id);
     if (status != nullptr && IsOfAnother(*status, ref, partition)) {
       status = nullptr;
@@ -93,6 +95,10 @@ PartitionView ViewOf(const client::Partition& partition, const ReplicaStatuses& 
                                 leads ? "*" : "");
     if (status != nullptr && checksum) {
       view.summary += fmt::format("/{}", Hex(status->checksum).substr(0, 8));
+    }
+    if (HasReplica(partition.read_replicas, ref)) {
+      view.summary += "(read)";
+      view.replicas.back()["read_replica"] = true;
     }
     if (status != nullptr && status->returning) {
       view.summary += "(returning)";
@@ -110,7 +116,7 @@ PartitionView ViewOf(const client::Partition& partition, const ReplicaStatuses& 
 
 // Returns what an unfinished move does to the replica.
 std::string_view PlaceOf(const client::Partition& partition, const client::ReplicaRef& replica) {
-  if (partition.coming.empty() ||
+  if (partition.coming.empty() || HasReplica(partition.read_replicas, replica) ||
       (HasReplica(partition.replicas, replica) && HasReplica(partition.coming, replica))) {
     return "stays";
   }
@@ -154,7 +160,8 @@ absl::Status RunPartitionList(Context& context, client::Client* /*client*/,
       flags.checksum ? "replicas (node:applied/checksum)" : "replicas (node:applied)";
   RowList rows({"partition", "group", "leader", "term", replicas_column});
   for (const auto& partition : keyspace->partitions) {
-    if (flags.node != 0 && !Holds(partition.replicas, flags.node)) {
+    if (flags.node != 0 && !Holds(partition.replicas, flags.node) &&
+        !Holds(partition.read_replicas, flags.node)) {
       continue;
     }
     PartitionView view = ViewOf(partition, answers, flags.checksum);
@@ -191,6 +198,7 @@ absl::Status RunPartitionDescribe(Context& context, client::Client* /*client*/,
   PartitionView view = ViewOf(both, answers, flags.checksum);
   const client::ReplicaStatus* leader = StatusOf(answers, view.leader, partition.group_id);
   Table table({"node", "incarnation", "place", "vote", "role", "applied"});
+  both.replicas.insert(both.replicas.end(), both.read_replicas.begin(), both.read_replicas.end());
   for (size_t i = 0; i < both.replicas.size(); ++i) {
     const client::ReplicaRef& replica = both.replicas[i];
     Json& json = view.replicas[i];

@@ -55,9 +55,9 @@ void Wake(ClusterLink& link, const std::vector<client::Node>& nodes,
   }
   const std::vector<Contender> contenders = ContendersOf(partition, answers);
   const uint64_t leader = std::ranges::find_if(contenders, Leads)->ref.node_id;
+  const std::vector<client::ReplicaRef> voters = AllReplicas(partition);
   const uint64_t other =
-      (contenders.front().ref.node_id != leader ? contenders.front() : contenders.back())
-          .ref.node_id;
+      (voters.front().node_id != leader ? voters.front() : voters.back()).node_id;
   link.client().TransferLeader(
       std::ranges::find(nodes, leader, &client::Node::id)->address,
       {.keyspace = keyspace.name, .partition = partition.partition, .to_node = other},
@@ -69,7 +69,10 @@ void Wake(ClusterLink& link, const std::vector<client::Node>& nodes,
 std::vector<Contender> ContendersOf(const client::Partition& partition,
                                     const ReplicaStatuses& answers) {
   std::vector<Contender> contenders;
-  for (const client::ReplicaRef& ref : AllReplicas(partition)) {
+  std::vector<client::ReplicaRef> all = AllReplicas(partition);
+  // They come last, so that a voter wins a tie.
+  all.insert(all.end(), partition.read_replicas.begin(), partition.read_replicas.end());
+  for (const client::ReplicaRef& ref : all) {
     const client::ReplicaStatus* status = StatusOf(answers, ref.node_id, partition.group_id);
     const bool is_this = status != nullptr && status->incarnation == ref.incarnation;
     contenders.push_back({.ref = ref, .status = is_this ? status : nullptr});
@@ -117,6 +120,7 @@ const Contender* BestOf(const client::Partition& partition,
     }
     const bool eligible = from != 0 ? contender.ref.node_id == from
                                     : HasReplica(partition.replicas, contender.ref) ||
+                                          HasReplica(partition.read_replicas, contender.ref) ||
                                           IsAmong(contender.status->voters, contender);
     if (eligible && (best == nullptr || rank(contender) > rank(*best))) {
       best = &contender;

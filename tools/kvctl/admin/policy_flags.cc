@@ -119,6 +119,20 @@ absl::StatusOr<client::PolicyKnobs> KnobsOf(const PolicyFlags& flags) {
   return knobs;
 }
 
+bool AsksForLinearizable(const Context& context, const PolicyFlags& flags) {
+  // KVCTL_READ does not count: it is usually set for reads.
+  return flags.at("--read").text == "linearizable" &&
+         context.options().typed_flags.contains("--read");
+}
+
+absl::Status CheckLinearizable(const client::Policy& policy) {
+  return policy.replication != client::Replication::kQuorum || policy.atomic
+             ? absl::OkStatus()
+             : CommandError(
+                   kExitRefused, ReasonName(client::Reason::kInvalidArgument),
+                   "--read linearizable: a quorum keyspace is linearizable only with --atomic");
+}
+
 void AddPolicyFlags(Command& command, PolicyFlags& flags, bool creates) {
   for (const KeyspaceSetting& setting : KeyspaceSettings()) {
     if (creates || setting.alter != KeyspaceSetting::Alter::kNever) {

@@ -26,6 +26,10 @@ void AddPolicyFlags(Command& command, PolicyFlags& flags, bool creates);
 // Returns only the settings that were given. An error names the flag's valid values.
 [[nodiscard]] absl::StatusOr<client::PolicyKnobs> KnobsOf(const PolicyFlags& flags);
 
+// Nodes cannot tell `--read linearizable` from the default read mode, so kvctl checks it.
+[[nodiscard]] bool AsksForLinearizable(const Context& context, const PolicyFlags& flags);
+[[nodiscard]] absl::Status CheckLinearizable(const client::Policy& policy);
+
 }  // namespace quorate::kvctl
 
 #endif  // TOOLS_KVCTL_ADMIN_POLICY_FLAGS_H_

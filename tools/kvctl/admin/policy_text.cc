@@ -72,6 +72,10 @@ std::string_view NameOf(client::QuorumSize size) {
       return "quorum";
     case client::QuorumSize::kAll:
       return "all";
+    case client::QuorumSize::kLocal:
+      return "local";
+    case client::QuorumSize::kEach:
+      return "each";
     default:
       return kQuorumNumbers.substr(static_cast<size_t>(size) - 1, 1);
   }
@@ -81,11 +85,11 @@ std::optional<client::QuorumSize> QuorumSizeOf(std::string_view text) {
   if (text == "one") {
     return client::QuorumSize::kOne;
   }
-  if (text == "quorum") {
-    return client::QuorumSize::kQuorum;
-  }
-  if (text == "all") {
-    return client::QuorumSize::kAll;
+  using enum client::QuorumSize;
+  for (const client::QuorumSize size : {kQuorum, kAll, kLocal, kEach}) {
+    if (text == NameOf(size)) {
+      return size;
+    }
   }
   const size_t number = text.size() == 1 ? kQuorumNumbers.find(text) : std::string_view::npos;
   if (number == std::string_view::npos) {
@@ -150,6 +154,13 @@ Json KeyspaceJson(const client::KeyspaceInfo& keyspace) {
     }
   }
   json.update(tail);
+  if (!policy.regions().empty()) {
+    json["regions"] = RegionsText(policy.regions());
+    json["home"] = policy.regions(0).name();
+  }
+  if (!policy.read_replicas().empty()) {
+    json["read_replicas"] = RegionsText(policy.read_replicas());
+  }
   return json;
 }
 
@@ -197,6 +208,11 @@ Table KeyspaceTable(const std::vector<client::KeyspaceInfo>& keyspaces) {
   if (with_routing) {
     columns.emplace_back("routing");
   }
+  const bool with_regions = std::ranges::any_of(
+      keyspaces, [](const auto& keyspace) { return !keyspace.policy.regions.empty(); });
+  if (with_regions) {
+    columns.emplace_back("regions");
+  }
   Table table(std::move(columns));
   for (const auto& keyspace : keyspaces) {
     const client::Policy& policy = keyspace.policy;
@@ -217,6 +233,9 @@ Table KeyspaceTable(const std::vector<client::KeyspaceInfo>& keyspaces) {
     if (with_routing) {
       row.push_back(client::PrintedText(policy.routing));
     }
+    if (with_regions) {
+      row.push_back(policy.regions.empty() ? "any" : client::RegionsText(policy.regions));
+    }
     table.Add(std::move(row));
   }
   return table;
@@ -228,8 +247,8 @@ const std::vector<std::string>& ReadModeNames() {
 }
 
 const std::vector<std::string>& QuorumNames() {
-  static const std::vector<std::string> names = {"one", "quorum", "all", "1", "2",
-                                                 "3",   "4",      "5",   "6", "7"};
+  static const std::vector<std::string> names = {"one", "quorum", "all", "local", "each", "1",
+                                                 "2",   "3",      "4",   "5",     "6",    "7"};
   return names;
 }
 

@@ -18,7 +18,7 @@ namespace quorate::kvctl {
 std::string_view NameOf(client::Replication replication);
 std::string_view NameOf(client::Durability durability);
 std::string_view NameOf(client::QuorumSize size);
-// "one", "quorum", "all" or a number up to 7.
+// "one", "quorum", "all", "local", "each" or a number up to 7.
 std::optional<client::QuorumSize> QuorumSizeOf(std::string_view text);
 std::string_view NameOf(client::ReadMode read);
 // "linearizable", "bounded", "session" or "any".

@@ -11,6 +11,7 @@
 #include "quorate/explain.h"
 #include "tools/kvctl/admin/meta_call.h"
 #include "tools/kvctl/admin/node_statuses.h"
+#include "tools/kvctl/admin/region_outlook.h"
 #include "tools/kvctl/admin/task_rows.h"
 #include "tools/kvctl/admin/wait_loop.h"
 #include "tools/kvctl/output/encoding.h"
@@ -113,6 +114,15 @@ void PrintCopy(Context& context, const Repartition& asked,
                            BytesText(response.bytes_to_copy()),
                            BytesText(response.disk_bytes_needed()))});
   }
+  Json json = {{"name", name},
+               {"changed", response.changed() && !asked.dry_run},
+               {"gained", explained.gained},
+               {"lost", explained.lost},
+               {"through", is_complete},
+               {"bytes_to_copy", response.bytes_to_copy()},
+               {"disk_bytes_needed", response.disk_bytes_needed()}};
+  AddRegionOutlooks(context, name, copies ? client::PolicyOf(copy.to()) : client::Policy(), &table,
+                    &json);
   const char* const complete = context.is_for_people() ? "complete" : "through";
   table.Add({name, "state",
              asked.request.cancel() && !response.changed() ? "no copy is under way"
@@ -120,13 +130,7 @@ void PrintCopy(Context& context, const Repartition& asked,
              : asked.request.cancel()                      ? "cancelled"
              : is_complete                                 ? complete
                            : "copying; kvctl tasks shows the progress"});
-  context.Print(table, {{"name", name},
-                        {"changed", response.changed() && !asked.dry_run},
-                        {"gained", explained.gained},
-                        {"lost", explained.lost},
-                        {"through", is_complete},
-                        {"bytes_to_copy", response.bytes_to_copy()},
-                        {"disk_bytes_needed", response.disk_bytes_needed()}});
+  context.Print(table, json);
 }
 
 }  // namespace

@@ -10,6 +10,7 @@
 #include "tools/kvctl/admin/health.h"
 #include "tools/kvctl/admin/node_statuses.h"
 #include "tools/kvctl/admin/policy_text.h"
+#include "tools/kvctl/admin/region_outlook.h"
 #include "tools/kvctl/admin/replica_statuses.h"
 #include "tools/kvctl/admin/wait_loop.h"
 #include "tools/kvctl/cli/commands.h"
@@ -29,9 +30,9 @@ std::string StatusText(const Context& context, const NodeStatuses& answers,
   const uint64_t leader = MetaLeader(answers.state);
   const std::vector<Finding> findings = StatusFindings(answers);
   return fmt::format(
-      "cluster {}, epoch {}, meta leader {}\n{}\n\n{}\n{}{}{}", answers.state.cluster_id,
+      "cluster {}, epoch {}, meta leader {}\n{}\n{}\n{}\n{}{}{}", answers.state.cluster_id,
       answers.state.epoch, leader == 0 ? "unknown" : fmt::to_string(leader),
-      HealthLine(answers, HealthOf(findings)),
+      HealthLine(answers, HealthOf(findings)), RoundTripsText(RoundTripsOf(answers)),
       NodeTableForTerminal(answers, before, /*with_removed=*/false).Aligned(context.colour()),
       FindingsText(findings), findings.empty() ? "" : "\n",
       KeyspaceTable(answers.VisibleKeyspaces())

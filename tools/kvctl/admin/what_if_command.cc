@@ -26,7 +26,8 @@ absl::Status PrintOutlook(Context& context, const kv::v1::WhatIfResponse& outloo
   bool all_serve = true;
   uint64_t left_short = 0;
   for (const kv::v1::KeyspaceOutlook& each : outlook.keyspaces()) {
-    all_serve = all_serve && std::min(each.readable(), each.writable()) == each.partitions();
+    all_serve = all_serve && each.stopped_regions().empty() &&
+                std::min(each.readable(), each.writable()) == each.partitions();
     left_short += each.replicas_lost() - std::min(each.replicas_lost(), each.replicas_to_copy());
     rows.Add(
         {{"name", each.keyspace(), "keyspace"},
@@ -35,6 +36,9 @@ absl::Status PrintOutlook(Context& context, const kv::v1::WhatIfResponse& outloo
          {"writable", each.writable()},
          {"without_replica", each.without_replica(), "no replica"},
          {"replicas_lost", each.replicas_lost()},
+         {"may_lose_writes", each.may_lose_writes()},
+         {"stopped_regions",
+          std::vector(each.stopped_regions().begin(), each.stopped_regions().end())},
          {"replicas_to_copy", each.replicas_to_copy(), "to copy",
           fmt::format("{} of {}", each.replicas_to_copy(), each.replicas_lost())},
          {"bytes_to_copy", each.bytes_to_copy(), "bytes", context.SizeCell(each.bytes_to_copy())}});
@@ -52,6 +56,16 @@ absl::Status PrintOutlook(Context& context, const kv::v1::WhatIfResponse& outloo
   context.Remark(fmt::format("without node {} the meta group {} its majority; {}",
                              fmt::join(lost, ", "), outlook.meta_survives() ? "keeps" : "LOSES",
                              Printable(outlook.repair())));
+  for (const kv::v1::KeyspaceOutlook& each : outlook.keyspaces()) {
+    if (!each.stopped_regions().empty()) {
+      context.Remark(fmt::format("{} would have too few owners in {}", each.keyspace(),
+                                 fmt::join(each.stopped_regions(), ", ")));
+    }
+    if (each.may_lose_writes() != 0) {
+      context.Remark(fmt::format("{} of {} may LOSE ACKNOWLEDGED WRITES if the nodes never return",
+                                 Counted(each.may_lose_writes(), "partition"), each.keyspace()));
+    }
+  }
   if (left_short > 0) {
     context.Remark(fmt::format("{} could not be rebuilt without another node or an operator",
                                Counted(left_short, "replica")));
@@ -67,7 +81,8 @@ absl::Status RunWhatIfLose(Context& context, client::Client* client, const WhatI
     const std::string value = loss.substr(loss.find('=') + 1);
     if (uint64_t node = 0; loss.starts_with("node=") && absl::SimpleAtoi(value, &node)) {
       request.add_node_ids(node);
-    } else if (loss.starts_with("zone=") && !value.empty() && IsUtf8(value)) {
+    } else if ((loss.starts_with("zone=") || loss.starts_with("region=")) && !value.empty() &&
+               IsUtf8(value)) {
       request.add_zones(value);
     } else {
       return UsageError(fmt::format("'{}' is neither node=ID nor zone=PATH", Printable(loss)));
@@ -84,7 +99,8 @@ void AddWhatIfCommand(Command& root) {
   Command& lose = root.Add("what-if", "Predict what a failure would do")
                       .Add("lose", "Show what would serve without some nodes, and what is copied",
                            RunWhatIfLose, flags);
-  lose.Argument("WHAT", &flags.losses, "node=ID or zone=PATH; several are lost together");
+  lose.Argument("WHAT", &flags.losses,
+                "node=ID, zone=PATH or region=NAME; several are lost together");
   lose.examples = {{"kvctl what-if lose zone=eu/a", "exits with 8 if a partition would be down"},
                    {"kvctl what-if lose node=2 node=3", "lose two nodes at once"}};
 }

@@ -10,6 +10,7 @@
 #include "fmt/format.h"
 #include "proto/keyspace_settings.h"
 #include "tools/kvctl/admin/node_statuses.h"
+#include "tools/kvctl/admin/region_flags.h"
 #include "tools/kvctl/backup/cluster_reader.h"
 #include "tools/kvctl/backup/file_names.h"
 #include "tools/kvctl/backup/record_loader.h"
@@ -21,9 +22,17 @@ namespace {
 
 using kv::v1::BeginRestoreRequest;
 
-kv::v1::KeyspacePolicy Reshaped(kv::v1::KeyspacePolicy policy, const NewShape& shape) {
+absl::StatusOr<kv::v1::KeyspacePolicy> Reshaped(kv::v1::KeyspacePolicy policy,
+                                                const NewShape& shape) {
   policy.set_partitions(shape.partitions != 0 ? shape.partitions : policy.partitions());
-  policy.set_replicas(shape.replicas != 0 ? shape.replicas : policy.replicas());
+  RETURN_IF_ERROR(ApplyRegionFlags(shape.regions, shape.replicas, &policy));
+  if (policy.regions().empty()) {  // what needs regions goes with them
+    policy.clear_read_replicas();
+    if (HasRegionalQuorums(policy)) {
+      policy.set_read_quorum(kv::v1::QUORUM_SIZE_QUORUM);
+      policy.set_write_quorum(kv::v1::QUORUM_SIZE_QUORUM);
+    }
+  }
   if (IsRedis(policy) && !shape.scripts.empty()) {
     policy.set_scripts(shape.scripts == "on" ? kv::v1::SCRIPT_USE_ON : kv::v1::SCRIPT_USE_OFF);
   }
@@ -140,7 +149,7 @@ absl::StatusOr<BeginRestoreRequest> RequestFor(const Snapshot& snapshot, const S
                                                const RestoreOptions& options) {
   BeginRestoreRequest request;
   request.set_name(options.as.empty() ? saved.name() : options.as);
-  *request.mutable_policy() = Reshaped(saved.policy(), options.shape);
+  ASSIGN_OR_RETURN(*request.mutable_policy(), Reshaped(saved.policy(), options.shape));
   request.set_source(PathIn(snapshot.backup, snapshot.name) + SourceSuffixOf(options));
   request.set_bytes(saved.copied_bytes());
   if (!options.shape.skips_disk_check && AllCheckDisks(cluster)) {
@@ -154,7 +163,8 @@ absl::StatusOr<BeginRestoreRequest> RequestFor(const Snapshot& snapshot, const S
   const bool is_foreign = cluster.cluster_id() != snapshot.manifest.cluster_id();
   request.set_source_era(std::max(options.era_above, is_foreign ? snapshot.manifest.era() : 0));
   const auto nodes = std::ranges::count(cluster.nodes(), false, &kv::v1::Node::drained);
-  if (options.shape.replicas == 0 && saved.policy().replicas() > nodes) {
+  if (options.shape.replicas == 0 && request.policy().regions().empty() &&
+      saved.policy().replicas() > nodes) {
     return absl::FailedPreconditionError(fmt::format(
         "keyspace {} has {} replicas, and this cluster has {}: start more nodes, or "
         "restore fewer copies with --replicas",
@@ -379,7 +389,7 @@ absl::StatusOr<SavedKeyspace> Clone(ClusterLink* link, const std::string& from,
   }
   SavedKeyspace copy;
   copy.set_name(to);
-  *copy.mutable_policy() = Reshaped(state.keyspaces(0).policy(), shape);
+  ASSIGN_OR_RETURN(*copy.mutable_policy(), Reshaped(state.keyspaces(0).policy(), shape));
   BeginRestoreRequest request;
   request.set_name(to);
   *request.mutable_policy() = copy.policy();

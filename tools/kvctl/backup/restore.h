@@ -19,6 +19,7 @@ struct NewShape {
   std::string evict{};    // "lru" or "lfu" makes it a cache, with the next two settings
   uint64_t budget_bytes = 0;
   bool evict_only_ttl = false;
+  kv::v1::RegionChange regions{};
 };
 
 struct RestoreOptions {

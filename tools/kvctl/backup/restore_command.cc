@@ -15,6 +15,7 @@
 #include "common/tls/user_names.h"
 #include "fmt/format.h"
 #include "fmt/ranges.h"
+#include "tools/kvctl/admin/region_flags.h"
 #include "tools/kvctl/backup/backup_run.h"
 #include "tools/kvctl/backup/file_names.h"
 #include "tools/kvctl/backup/restore.h"
@@ -196,6 +197,7 @@ void AddShapeFlags(Command& command, NewShape& shape) {
   command.Flag("--replicas", &shape.replicas, "copies of each key; default: as the source")
       .NoEnvironment()
       .Range(1, 7);
+  AddRegionFlags(command, &shape.regions);
   command.Flag("--scripts", &shape.scripts, "for Redis keyspaces; default: as the source")
       .NoEnvironment()
       .OneOf({"on", "off"});

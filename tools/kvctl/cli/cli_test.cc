@@ -203,7 +203,8 @@ TEST(KeyspaceAlterTest, EachFlagNamesItsKnobAndNoOther) {
   int knobs = 0;
   for (const FlagInfo& flag : alter->flags) {
     if (flag.name == "--wait" || flag.name == "--dry-run" || flag.name == "--cancel" ||
-        flag.name == "--yes" || flag.name.starts_with("--help")) {
+        flag.name == "--yes" || flag.name.starts_with("--help") || flag.name == "--regions" ||
+        flag.name == "--home" || flag.name == "--read-replicas") {
       continue;
     }
     std::vector<std::string> words = {flag.name};

@@ -18,7 +18,8 @@ AddCommandFunction AddInitCommand, AddStatusCommand, AddHealthCommand, AddTasksC
     AddShellCommand, AddHelpCommand, AddPartitionMoveCommands, AddPartitionRecoverCommand,
     AddPartitionUnpinCommand, AddClusterSetCommand, AddBalanceCommand, AddWhatIfCommand,
     AddBackupCommand, AddRestoreCommand, AddKeyspaceCloneCommand, AddKeyspaceDropCommands,
-    AddTopCommand, AddStalenessCommands, AddConsoleCommand, AddRedisCommand;
+    AddKeyspaceAlterCommand, AddTopCommand, AddStalenessCommands, AddConsoleCommand,
+    AddRedisCommand;
 
 }  // namespace quorate::kvctl
 

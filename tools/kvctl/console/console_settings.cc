@@ -41,12 +41,16 @@ std::string TypedValueOf(const KeyspaceSetting& setting, uint64_t value) {
 }
 
 // Returns none if the value is typed freely.
-std::vector<std::string> ChoicesOf(const KeyspaceSetting& setting, uint32_t replicas) {
+std::vector<std::string> ChoicesOf(const KeyspaceSetting& setting, uint32_t replicas,
+                                   bool by_region) {
   if (setting.syntax == KeyspaceSetting::Syntax::kSwitch) {
     return {"off", "on"};
   }
   if (setting.syntax != KeyspaceSetting::Syntax::kQuorum) {
     return setting.Choices();
+  }
+  if (by_region) {
+    return {"local", "each"};
   }
   std::vector<std::string> sizes = {"quorum", "all"};
   for (uint32_t owners = 1; owners <= replicas; ++owners) {
@@ -63,7 +67,8 @@ absl::StatusOr<client::PolicyKnobs> KnobsOfForm(const Json& settings) {
     if (setting == KeyspaceSettings().end() || !setting->can_be_altered()) {
       return absl::InvalidArgumentError(fmt::format("the console cannot change {}", name));
     }
-    const std::vector<std::string> choices = ChoicesOf(*setting, kReplicasMax);
+    const std::vector<std::string> choices =
+        ChoicesOf(*setting, kReplicasMax, /*by_region=*/text == "local" || text == "each");
     if (!choices.empty() && std::ranges::find(choices, text) == choices.end()) {
       return absl::InvalidArgumentError(fmt::format("{} cannot be '{}'", name, text));
     }
@@ -91,11 +96,12 @@ Json SettingsForm(const client::Policy& present) {
   Json form = Json::array();
   for (const KeyspaceSetting& setting : KeyspaceSettings()) {
     if (setting.can_be_altered() && setting.AppliesTo(policy)) {
-      form.push_back({{"name", setting.name},
-                      {"flag", setting.flag.substr(0, setting.flag.find(','))},
-                      {"help", setting.help},
-                      {"value", TypedValueOf(setting, setting.GetOrDefault(policy))},
-                      {"choices", ChoicesOf(setting, policy.replicas())}});
+      form.push_back(
+          {{"name", setting.name},
+           {"flag", setting.flag.substr(0, setting.flag.find(','))},
+           {"help", setting.help},
+           {"value", TypedValueOf(setting, setting.GetOrDefault(policy))},
+           {"choices", ChoicesOf(setting, policy.replicas(), HasRegionalQuorums(policy))}});
     }
   }
   return form;

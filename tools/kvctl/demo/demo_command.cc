@@ -25,6 +25,7 @@ namespace {
 struct DemoFlags {
   std::optional<uint32_t> nodes{};
   bool console = false;
+  bool regions = false;
   uint32_t port = 0;
   bool secure = false;
   bool keep = false;
@@ -86,7 +87,9 @@ class Demo {
   Demo(Context& context, const DemoFlags& flags)
       : context_(context),
         flags_(flags),
-        count_(flags.nodes.value_or(flags.console ? kLabNodesDefault : kNodesDefault)),
+        count_(flags.nodes.value_or(flags.regions   ? kDemoNodesMax
+                                    : flags.console ? kLabNodesDefault
+                                                    : kNodesDefault)),
         cluster_(FindKvd(), flags.keep) {}
 
   absl::Status RunSteps();
@@ -117,7 +120,7 @@ class Demo {
   const uint32_t count_;
   const Signals signals_;  // before the client's threads, which are to have them blocked too
   DemoCluster cluster_;
-  std::unique_ptr<Lab> lab_;  // null without --console
+  std::unique_ptr<Lab> lab_;  // null without --console and --regions
   std::unique_ptr<client::Client> client_;
 };
 
@@ -155,15 +158,15 @@ absl::Status Demo::StartNodes() {
   if (flags_.program.empty() && !context_.json()) {
     cluster_.PreferRedisPort();
   }
-  if (status.ok() && flags_.console) {
-    lab_ = std::make_unique<Lab>(&cluster_);
+  if (status.ok() && (flags_.console || flags_.regions)) {
+    lab_ = std::make_unique<Lab>(&cluster_, flags_.regions);
     status = lab_->AddNode();
   }
   std::vector<std::string> node_flags;
   if (count_ < 3) {
     node_flags = {"--default-replicas", "1"};
   }
-  for (std::vector<std::string> seeds; status.ok() && !flags_.console && seeds.size() < count_;) {
+  for (std::vector<std::string> seeds; status.ok() && lab_ == nullptr && seeds.size() < count_;) {
     status = cluster_.AddNode(seeds, node_flags);
     seeds.push_back(status.ok() ? cluster_.nodes().back().peer_address : "");
   }
@@ -203,7 +206,7 @@ absl::Status Demo::Load() {
   for (const auto& [key, value] : kRecords) {
     RETURN_IF_ERROR(context_.Check(keyspace.Put(key, value, options)));
   }
-  return absl::OkStatus();
+  return lab_ == nullptr ? absl::OkStatus() : AsRefused(lab_->CreateKeyspaces(client_.get()));
 }
 
 std::string Demo::RedisUrl() const {
@@ -240,7 +243,7 @@ void Demo::Print() {
                {"environment", variables},       {"keyspace", kKeyspace},
                {"records", kRecords.size()},     {"nodes", rows.json()}};
   json["redis_url"] = RedisUrl();
-  if (lab_ != nullptr) {
+  if (flags_.console) {
     json["console"] = lab_->url();
   }
   context_.Print(rows.table(), json);
@@ -260,7 +263,14 @@ void Demo::Print() {
                   "Ctrl-C stops all nodes and {} {}.",
                   exports, kKeyspace, kKeyspace, RedisCliLine(), flags_.keep ? "keeps" : "removes",
                   cluster_.directory()));
-  if (lab_ != nullptr) {
+  if (flags_.regions) {
+    Say(fmt::format(
+        "\nNodes 1, 4 and 7 are in eu, 2, 5 and 8 in us ({} ms away), and the others in ap ({} "
+        "ms).\n"
+        "kvctl keyspace describe shows what users, orders and carts cost in each region.",
+        PeerLinks::kNearRoundTrip.count(), PeerLinks::kFarRoundTrip.count()));
+  }
+  if (flags_.console) {
     Say("\nOpen the lab in a browser:\n  " + lab_->url());
   }
 }
@@ -288,8 +298,8 @@ absl::Status Demo::WaitForTheEnd() {
   std::string reported;
   int number = 0;
   while (number == 0) {
-    number = signals_.Wait(lab_ != nullptr ? Lab::kTickInterval : std::chrono::milliseconds(500));
-    if (lab_ != nullptr) {
+    number = signals_.Wait(flags_.console ? Lab::kTickInterval : std::chrono::milliseconds(500));
+    if (flags_.console) {
       lab_->Tick();  // its page shows which nodes have ended
       continue;
     }
@@ -318,7 +328,7 @@ absl::Status Demo::RunSteps() {
   if (!flags_.program.empty()) {
     return RunProgram();
   }
-  if (lab_ != nullptr) {
+  if (flags_.console) {
     RETURN_IF_ERROR(AsRefused(lab_->Open(context_.options(), static_cast<uint16_t>(flags_.port))));
   }
   Print();
@@ -342,6 +352,9 @@ void AddDemoCommand(Command& root) {
       .Default("3");
   demo.Flag("--console", &flags.console, "serve a web console with a lab for network faults")
       .NoEnvironment();
+  demo.Flag("--regions", &flags.regions, "run nine nodes in three regions, with delayed links")
+      .Excludes({"--nodes"})
+      .NoEnvironment();
   demo.Flag("--port PORT", &flags.port, "the console's port; default: a free one")
       .Range(1, 65535)
       .Needs("--console")
@@ -354,6 +367,7 @@ void AddDemoCommand(Command& root) {
   demo.examples = {
       {"kvctl demo", "run three nodes with sample data"},
       {"kvctl demo --console", "cut off and kill nodes in a browser, and see who answers"},
+      {"kvctl demo --regions --console", "see what distance costs, and cut off a region"},
       {"kvctl demo --nodes 1 -- ./my-tests --fast",
        "run my-tests against one node, and exit with its code"}};
 }

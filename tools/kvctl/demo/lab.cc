@@ -7,6 +7,7 @@
 
 #include "common/status_macros.h"
 #include "fmt/format.h"
+#include "quorate/explain.h"
 #include "tools/kvctl/admin/meta_call.h"
 #include "tools/kvctl/console/console_calls.h"
 #include "tools/kvctl/console/redis_browser.h"
@@ -17,12 +18,30 @@ namespace {
 constexpr size_t kLabZones = 3;
 constexpr std::chrono::seconds kLabCreateTime(60);
 
-std::string LabZoneOf(size_t number) {
+std::string LabZoneOf(size_t number, bool has_regions) {
+  if (has_regions) {
+    return fmt::format("{}/{:c}", PeerLinks::kRegions.at(number % kLabZones),
+                       'a' + static_cast<int>(number / kLabZones));
+  }
   return fmt::format("zone-{:c}", 'a' + static_cast<int>(number % kLabZones));
 }
 
-// Returns a keyspace of each class: PC/EC, PC/EL, PA/EC and PA/EL.
-std::vector<std::pair<std::string, client::Policy>> LabKeyspaces() {
+// Returns a keyspace of each class: PC/EC, PC/EL, PA/EC and PA/EL. Regions do without the third.
+std::vector<std::pair<std::string, client::Policy>> LabKeyspaces(bool has_regions) {
+  if (has_regions) {
+    return {{"users", {.partitions = 4, .regions = {{"eu", 2}, {"us", 2}, {"ap", 1}}}},
+            {"orders",
+             {.partitions = 4,
+              .read = client::ReadMode::kAny,
+              .regions = {{"eu", 3}},
+              .read_replicas = {{"us", 1}, {"ap", 1}}}},
+            {"carts",
+             {.replication = client::Replication::kQuorum,
+              .partitions = 4,
+              .read_quorum = client::QuorumSize::kLocal,
+              .write_quorum = client::QuorumSize::kLocal,
+              .regions = {{"eu", 3}, {"us", 3}, {"ap", 3}}}}};
+  }
   const client::Policy raft{.replicas = 3, .partitions = 8};
   const client::Policy sloppy = client::Altered(
       raft,
@@ -59,7 +78,7 @@ absl::Status Lab::AddNode() {
     return absl::InternalError("this machine has too few free ports on 127.0.0.1");
   }
   const size_t number = cluster_->nodes().size();
-  std::vector<std::string> flags = {"--zone", LabZoneOf(number)};
+  std::vector<std::string> flags = {"--zone", LabZoneOf(number, has_regions_)};
   std::vector<std::string> seeds;  // a node sends heartbeats to these too, so they must be relayed
   for (size_t other = 0; other < kDemoNodesMax; ++other) {
     const std::string address = links_.AddressOf(number, other);
@@ -77,31 +96,37 @@ absl::Status Lab::AddNode() {
   return status;
 }
 
-absl::Status Lab::Open(GlobalOptions options, uint16_t port) {
-  options.endpoints = cluster_->endpoints();
-  options.credentials = cluster_->credentials();
-  auto load = client::Client::Connect({.endpoints = options.endpoints}, options.credentials);
-  context_ = std::make_unique<Context>(std::move(options));
-  if (!load.ok() || context_->Report(context_->Connect(Use::kOwnWaits).status()) != kExitDone) {
-    return absl::InternalError("cannot connect to the nodes");
-  }
+absl::Status Lab::CreateKeyspaces(client::Client* client) const {
   // The experiments rely on a replica in each zone, and repair would empty a zone that is cut off.
   kv::v1::ChangeSettingsRequest no_repair;
   no_repair.mutable_settings()->set_replace_after_ms(0);
-  if (const auto set = CallMetaLeader(load->get(), no_repair, {.timeout = kLabCreateTime});
-      !set.ok()) {
-    return set.status;
+  RETURN_IF_ERROR(CallMetaLeader(client, no_repair, {.timeout = kLabCreateTime}).status);
+  for (const auto& [name, policy] : LabKeyspaces(has_regions_)) {
+    RETURN_IF_ERROR(client->CreateKeyspace(name, policy, {.timeout = kLabCreateTime}).status);
+  }
+  return absl::OkStatus();
+}
+
+absl::Status Lab::Open(GlobalOptions options, uint16_t port) {
+  options.endpoints = cluster_->endpoints();
+  options.credentials = cluster_->credentials();
+  std::vector<std::unique_ptr<client::Client>> load(has_regions_ ? kLabZones : 1);
+  for (size_t i = 0; i < load.size(); ++i) {
+    ASSIGN_OR_RETURN(
+        load[i], client::Client::Connect({.endpoints = options.endpoints,
+                                          .region = has_regions_ ? PeerLinks::kRegions.at(i) : ""},
+                                         options.credentials));
+  }
+  context_ = std::make_unique<Context>(std::move(options));
+  if (context_->Report(context_->Connect(Use::kOwnWaits).status()) != kExitDone) {
+    return absl::InternalError("cannot connect to the nodes");
   }
   std::vector<std::string> names;
-  for (const auto& [name, policy] : LabKeyspaces()) {
-    if (const auto created = (*load)->CreateKeyspace(name, policy, {.timeout = kLabCreateTime});
-        !created.ok()) {
-      return created.status;
-    }
+  for (const auto& [name, policy] : LabKeyspaces(has_regions_)) {
     names.push_back(name);
   }
   StoreRedisSamples(*context_);
-  clients_ = std::make_unique<LabClients>(*std::move(load), std::move(names));
+  clients_ = std::make_unique<LabClients>(std::move(load), std::move(names));
   ConsoleCalls calls = ConsoleCallsOf(context_.get());
   calls["lab"] = [this](const Json& request) { return Answer(request); };
   calls["cluster"] = [this, answer = calls["cluster"]](const Json& request) {
@@ -230,7 +255,7 @@ Json Lab::Answer(const Json& request) {
   Json nodes = Json::array();
   for (size_t i = 0; i < nodes_.size(); ++i) {
     Json& node = nodes.emplace_back(Json{{"id", i + 1},
-                                         {"zone", LabZoneOf(i)},
+                                         {"zone", LabZoneOf(i, has_regions_)},
                                          {"killed", !nodes_[i].wanted},
                                          {"cut_off", links_.node(i).cut_off.load()},
                                          {"slow", links_.node(i).slow.load()}});
@@ -238,7 +263,12 @@ Json Lab::Answer(const Json& request) {
       node["clients"].push_back(clients_->Report(keyspace, i));
     }
   }
+  Json classes = Json::array();
+  for (const auto& [name, policy] : LabKeyspaces(has_regions_)) {
+    classes.push_back(client::Explain(policy).pacelc);
+  }
   return {{"keyspaces", clients_->keyspaces()},
+          {"classes", std::move(classes)},
           {"nodes", std::move(nodes)},
           {"delay_ms", PeerLinks::kSlowDelay.count()},
           {"experiment", experiment_.name},

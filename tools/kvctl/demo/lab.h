@@ -18,18 +18,21 @@
 namespace quorate::kvctl {
 
 // What `kvctl demo --console` adds to a demo: links that can be broken, a keyspace of each PACELC
-// class under load, and a console with buttons. The buttons only record what is wanted, because the
-// main thread must start the processes. All methods are for that thread.
+// class under load, and a console with buttons. `--regions` uses its links too. The buttons only
+// record what is wanted, because the main thread must start the processes. All methods are for that
+// thread.
 class Lab {
  public:
   static constexpr std::chrono::milliseconds kTickInterval{10};
 
   // `cluster` must outlive it.
-  explicit Lab(DemoCluster* cluster) : cluster_(cluster) {}
+  Lab(DemoCluster* cluster, bool has_regions)
+      : cluster_(cluster), has_regions_(has_regions), links_(has_regions) {}
 
   // Starts one more node. The earlier ones must have joined, or the ids would not match the links.
   absl::Status AddNode();
-  // Creates the keyspaces, and starts the console.
+  absl::Status CreateKeyspaces(client::Client* client) const;
+  // Starts the load and the console.
   absl::Status Open(GlobalOptions options, uint16_t port);
   // Sends the load and does what the buttons ask for. Call it once in kTickInterval.
   void Tick();
@@ -59,6 +62,7 @@ class Lab {
   void BeginExperimentIfHealed(const Json& nodes);
 
   DemoCluster* const cluster_;
+  const bool has_regions_;
   PeerLinks links_;
   Mutex mutex_;
   // It has one more than the cluster while a node waits to be added.

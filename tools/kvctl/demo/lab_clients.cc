@@ -91,8 +91,8 @@ void LabClients::Send(const std::vector<std::string>& addresses) {
 void LabClients::Write(const Place& place, const std::string& address, uint64_t value) {
   auto request = LabRequest<kv::v1::PutRequest>(place.first, place.second);
   request.set_value(fmt::to_string(value));
-  client::CallAdmin(*client_, address, std::move(request), kLabOptions,
-                    [this, place, value](const auto& result) {
+  client::CallAdmin(*clients_[place.second % clients_.size()], address, std::move(request),
+                    kLabOptions, [this, place, value](const auto& result) {
                       const MutexLock lock(&mutex_);
                       Streams& streams = streams_[place];
                       streams.writes.End(result.ok(), 0);
@@ -106,8 +106,9 @@ void LabClients::Write(const Place& place, const std::string& address, uint64_t 
 }
 
 void LabClients::Read(const Place& place, const std::string& address, size_t writer) {
-  client::CallAdmin(*client_, address, LabRequest<kv::v1::GetRequest>(place.first, writer),
-                    kLabOptions, [this, place, writer](const auto& result) {
+  client::CallAdmin(*clients_[place.second % clients_.size()], address,
+                    LabRequest<kv::v1::GetRequest>(place.first, writer), kLabOptions,
+                    [this, place, writer](const auto& result) {
                       const MutexLock lock(&mutex_);
                       Stream& reads = streams_[place].reads;
                       const auto& acknowledged = streams_[{place.first, writer}].acknowledged;

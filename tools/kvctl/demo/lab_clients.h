@@ -26,8 +26,10 @@ class LabClients {
   // A report covers this much of the past.
   static constexpr std::chrono::seconds kReportTime{3};
 
-  LabClients(std::unique_ptr<client::Client> client, std::vector<std::string> keyspaces)
-      : keyspaces_(std::move(keyspaces)), client_(std::move(client)) {}
+  // Nodes use the `clients` in turn, so that each region can have its own.
+  LabClients(std::vector<std::unique_ptr<client::Client>> clients,
+             std::vector<std::string> keyspaces)
+      : keyspaces_(std::move(keyspaces)), clients_(std::move(clients)) {}
 
   // Sends the requests that are due. `addresses` are those of the nodes, by their number.
   void Send(const std::vector<std::string>& addresses);
@@ -72,7 +74,8 @@ class LabClients {
   Mutex mutex_;
   std::map<Place, Streams> streams_ ABSL_GUARDED_BY(mutex_);
   SeededRandom random_ ABSL_GUARDED_BY(mutex_){1};
-  const std::unique_ptr<client::Client> client_;  // last: its end runs the open handlers
+  // Last: their end runs the open handlers.
+  const std::vector<std::unique_ptr<client::Client>> clients_;
 };
 
 }  // namespace quorate::kvctl

@@ -6,6 +6,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cerrno>
 
 #include "fmt/format.h"
@@ -20,7 +21,7 @@ constexpr int kRelayWaitMsMax = 50;
 
 }  // namespace
 
-PeerLinks::PeerLinks() {
+PeerLinks::PeerLinks(bool has_regions) : has_regions_(has_regions) {
   for (size_t i = 0; i < kDemoNodesMax * kDemoNodesMax; ++i) {
     listeners_.push_back({BindLoopback(), i / kDemoNodesMax, i % kDemoNodesMax});
     if (listeners_.back().socket.port == 0 || listen(listeners_.back().socket.fd, SOMAXCONN) != 0) {
@@ -67,6 +68,18 @@ void PeerLinks::Accept(const Listener& listener) {
   connections_.push_back({.link = &listener, .ends = {{{.fd = caller}, {.fd = callee}}}});
 }
 
+std::chrono::milliseconds PeerLinks::DelayOf(const Listener& link) const {
+  const size_t from = link.from % kRegions.size();
+  const size_t to = link.to % kRegions.size();
+  const std::chrono::milliseconds round_trip = !has_regions_ || from == to
+                                                   ? std::chrono::milliseconds(0)
+                                               : std::max(from, to) == 1 ? kNearRoundTrip
+                                                                         : kFarRoundTrip;
+  return (round_trip / 2) + (nodes_.at(link.from).slow || nodes_.at(link.to).slow
+                                 ? kSlowDelay
+                                 : std::chrono::milliseconds(0));
+}
+
 bool PeerLinks::Relay(Connection* connection, size_t side, bool readable) {
   const Node& from = node(connection->link->from);
   const Node& to = node(connection->link->to);
@@ -80,9 +93,8 @@ bool PeerLinks::Relay(Connection* connection, size_t side, bool readable) {
     if (got <= 0) {
       return got < 0 && errno == EAGAIN;
     }
-    target.queue.emplace_back(
-        now + (from.slow || to.slow ? kSlowDelay : std::chrono::milliseconds(0)),
-        std::string(buffer.data(), static_cast<size_t>(got)));
+    target.queue.emplace_back(now + DelayOf(*connection->link),
+                              std::string(buffer.data(), static_cast<size_t>(got)));
     target.bytes += static_cast<size_t>(got);
   }
   // A cut is silent, as in a real network. A stream with a gap must end once the cut is healed.

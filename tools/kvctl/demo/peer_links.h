@@ -23,6 +23,10 @@ class PeerLinks {
  public:
   // Each way, on all links of a slow node.
   static constexpr std::chrono::milliseconds kSlowDelay{100};
+  // With regions, node N is in region N % 3. The first two are an ocean apart, and the third two.
+  static constexpr std::array kRegions = {"eu", "us", "ap"};
+  static constexpr std::chrono::milliseconds kNearRoundTrip{60};
+  static constexpr std::chrono::milliseconds kFarRoundTrip{150};
 
   struct Node {
     std::atomic<uint16_t> peer_port{0};
@@ -31,7 +35,7 @@ class PeerLinks {
     std::atomic<bool> slow{false};
   };
 
-  PeerLinks();
+  explicit PeerLinks(bool has_regions);
   ~PeerLinks();
   PeerLinks(const PeerLinks&) = delete;
   PeerLinks& operator=(const PeerLinks&) = delete;
@@ -63,9 +67,11 @@ class PeerLinks {
 
   void Run();
   void Accept(const Listener& listener);
+  [[nodiscard]] std::chrono::milliseconds DelayOf(const Listener& link) const;
   // Reads from one end if `readable`, and writes what is due to the other. False: it has ended.
   [[nodiscard]] bool Relay(Connection* connection, size_t side, bool readable);
 
+  const bool has_regions_;
   std::array<Node, kDemoNodesMax> nodes_;
   std::vector<Listener> listeners_;
   std::list<Connection> connections_;  // only for the thread

@@ -8,6 +8,7 @@
 #include "client/src/admin/admin_call.h"
 #include "proto/keyspace_load.h"
 #include "tools/kvctl/admin/node_statuses.h"
+#include "tools/kvctl/admin/region_outlook.h"
 #include "tools/kvctl/cli/fan_out.h"
 
 namespace quorate::kvctl {
@@ -55,6 +56,9 @@ SamplesResult AskSamples(const Context& context, client::Client* client,
   }
   Samples& samples = result.samples;
   samples.keyspace = *found;
+  if (!found->policy.regions.empty()) {
+    samples.regions = RegionsOfNodes(state);
+  }
   kv::v1::GetSamplesRequest request;
   request.set_keyspace(keyspace);
   request.set_window_ms(static_cast<uint32_t>(window.count()));

@@ -5,8 +5,10 @@
 #include <cmath>
 #include <iterator>
 #include <map>
+#include <string>
 #include <utility>
 
+#include "absl/functional/function_ref.h"
 #include "client/src/admin/policy_knobs.h"
 
 namespace quorate::kvctl {
@@ -32,6 +34,26 @@ double NthSmallest(std::vector<double> values, size_t n) {
 const ReplicaSample* ReplicaAt(const RequestSample& sample, uint64_t node_id) {
   const auto found = std::ranges::find(sample.replicas(), node_id, &ReplicaSample::node_id);
   return found == sample.replicas().end() ? nullptr : &*found;
+}
+
+// So many of the owners in a region must answer. An empty name stands for all regions.
+using QuorumParts = std::vector<std::pair<std::string, size_t>>;
+
+QuorumParts PartsOf(client::QuorumSize size, const RequestSample& request, const Samples& samples) {
+  const Policy& policy = samples.keyspace.policy;
+  if (size < client::QuorumSize::kLocal) {
+    return {{"", client::OwnersIn(size, policy)}};
+  }
+  QuorumParts parts;
+  for (const client::RegionCount& region : policy.regions) {
+    parts.emplace_back(region.name, (region.replicas / 2) + 1);
+  }
+  const auto own = std::ranges::find_if(parts, [&](const auto& part) {
+    return request.region().empty() ? samples.IsIn(request.node_id(), part.first)
+                                    : request.region() == part.first;
+  });
+  return size == client::QuorumSize::kEach ? parts
+                                           : QuorumParts{own == parts.end() ? parts.front() : *own};
 }
 
 // ---- Reads.
@@ -80,14 +102,14 @@ DistancesMs DistancesIn(const std::vector<RequestSample>& reads) {
 }
 
 // A coordinator asks itself and the nearest live owners. If they are `hedge` late, it asks all.
-ReadPath ByQuorum(const RequestSample& read, const DistancesMs& distances, size_t needed,
-                  double hedge) {
+ReadPath ByOwners(const RequestSample& read, const DistancesMs& distances, size_t needed,
+                  double hedge, absl::FunctionRef<bool(uint64_t)> counts) {
   const auto distance = [&](const ReplicaSample* replica) {
     return distances.at({read.node_id(), replica->node_id()});
   };
   std::vector<const ReplicaSample*> order;
   for (const ReplicaSample& replica : read.replicas()) {
-    if (replica.has_answered_us()) {
+    if (replica.has_answered_us() && counts(replica.node_id())) {
       order.insert(replica.node_id() == read.node_id()
                        ? order.begin()
                        : std::ranges::upper_bound(order, distance(&replica), {}, distance),
@@ -110,6 +132,18 @@ ReadPath ByQuorum(const RequestSample& read, const DistancesMs& distances, size_
   }
   path.latency = path.nodes.size() < needed ? kNever : path.latency;
   return path;
+}
+
+ReadPath ByQuorum(const RequestSample& read, const DistancesMs& distances, const Samples& samples,
+                  client::QuorumSize size, double hedge) {
+  ReadPath all{.sample = &read};
+  for (const auto& part : PartsOf(size, read, samples)) {
+    const ReadPath path = ByOwners(read, distances, part.second, hedge,
+                                   [&](uint64_t node) { return samples.IsIn(node, part.first); });
+    all.latency = std::max(all.latency, path.latency);
+    all.nodes.insert(all.nodes.end(), path.nodes.begin(), path.nodes.end());
+  }
+  return all;
 }
 
 // `turn` picks the replica for a client that goes to the leader now, and whose nearest is unknown.
@@ -145,20 +179,20 @@ ReadPath ByRaft(const RequestSample& read, const Policy& present, const Policy& 
   if (linearizable && policy.lease == client::LeaseUse::kOff) {
     std::vector<double> round_trips;
     for (const ReplicaSample& replica : read.replicas()) {
-      round_trips.push_back(RoundTripMs(replica));
+      round_trips.push_back(replica.read_replica() ? kNever : RoundTripMs(replica));
     }
     path.latency += NthSmallest(round_trips, (policy.replicas / 2) + 1);
   }
   return path;
 }
 
-std::vector<ReadPath> ReplayReads(const std::vector<RequestSample>& reads, const Policy& present,
-                                  const Policy& policy) {
-  const size_t needed = client::OwnersIn(policy.read_quorum, policy.replicas);
+std::vector<ReadPath> ReplayReads(const Samples& samples, const std::vector<RequestSample>& reads,
+                                  const Policy& present, const Policy& policy) {
   const DistancesMs distances = DistancesIn(reads);
   Distribution round_trips;
   for (const RequestSample& read : reads) {
-    for (const auto& [node, when] : ByQuorum(read, distances, needed, kNever).nodes) {
+    for (const auto& [node, when] :
+         ByQuorum(read, distances, samples, policy.read_quorum, kNever).nodes) {
       round_trips.Add(RoundTripMs(*ReplicaAt(read, node)) - distances.at({read.node_id(), node}),
                       read.weight());
     }
@@ -168,17 +202,22 @@ std::vector<ReadPath> ReplayReads(const std::vector<RequestSample>& reads, const
   paths.reserve(reads.size());
   for (const RequestSample& read : reads) {
     paths.push_back(HasQuorums(policy)
-                        ? ByQuorum(read, distances, needed, hedge)
+                        ? ByQuorum(read, distances, samples, policy.read_quorum, hedge)
                         : ByRaft(read, present, policy, static_cast<int>(paths.size())));
   }
   return paths;
 }
 
-// Stands in for sampled reads: one that begins at the write's `turn`-th replica, over the links
-// that the write has measured.
-RequestSample AssumedRead(const RequestSample& write, size_t turn, uint32_t replicas) {
-  const ReplicaSample& own = write.replicas(static_cast<int>(
-      turn % std::min<size_t>(replicas, static_cast<size_t>(write.replicas_size()))));
+// Stands in for sampled reads: one that begins at the write's `turn`-th replica in the region, over
+// the links that the write has measured.
+RequestSample AssumedRead(const RequestSample& write, size_t turn, const Samples& samples) {
+  std::vector<const ReplicaSample*> starts;
+  for (const ReplicaSample& replica : write.replicas()) {
+    if (!replica.extra() && samples.IsIn(replica.node_id(), samples.region)) {
+      starts.push_back(&replica);
+    }
+  }
+  const ReplicaSample& own = starts.empty() ? write.replicas(0) : *starts[turn % starts.size()];
   RequestSample read;
   read.set_weight(write.weight());
   read.set_partition(write.partition());
@@ -190,6 +229,7 @@ RequestSample AssumedRead(const RequestSample& write, size_t turn, uint32_t repl
     if (!replica.extra()) {
       ReplicaSample& asked = *read.add_replicas();
       asked.set_node_id(replica.node_id());
+      asked.set_read_replica(replica.read_replica());
       if (&replica == &own || link.has_arrived_us()) {
         asked.set_arrived_us(&replica == &own ? 0 : link.arrived_us() - write.sent_us());
         asked.set_answered_us(2 * asked.arrived_us());
@@ -217,31 +257,38 @@ double SavedMs(const ReplicaSample& replica, const Policy& present, const Policy
 }
 
 // Returns when enough replicas have answered.
-double QuorumMs(const RequestSample& write, const Policy& present, const Policy& policy) {
-  std::vector<double> answers;
-  for (const ReplicaSample& replica : write.replicas()) {
-    const double way_back = Ms(replica.arrived_us()) - Ms(write.sent_us());
-    const double answered = replica.has_answered_us()
-                                ? Ms(replica.answered_us())
-                                : Ms(replica.durable_us(), replica.has_durable_us()) + way_back;
-    answers.push_back(answered - SavedMs(replica, present, policy));
+double QuorumMs(const RequestSample& write, const Samples& samples, const Policy& policy) {
+  double slowest = 0;
+  for (const auto& [region, needed] : PartsOf(policy.write_quorum, write, samples)) {
+    std::vector<double> answers;
+    for (const ReplicaSample& replica : write.replicas()) {
+      const double way_back = Ms(replica.arrived_us()) - Ms(write.sent_us());
+      const double answered = replica.has_answered_us()
+                                  ? Ms(replica.answered_us())
+                                  : Ms(replica.durable_us(), replica.has_durable_us()) + way_back;
+      if (!replica.read_replica() && samples.IsIn(replica.node_id(), region)) {
+        answers.push_back(answered - SavedMs(replica, samples.keyspace.policy, policy));
+      }
+    }
+    slowest = std::max(slowest, NthSmallest(answers, needed));
   }
-  return NthSmallest(answers, client::OwnersIn(policy.write_quorum, policy.replicas));
+  return slowest;
 }
 
-double AcknowledgedMs(const RequestSample& write, const Policy& present, const Policy& policy) {
-  const double now = QuorumMs(write, present, present);
-  const double change = std::isfinite(now) ? QuorumMs(write, present, policy) - now : 0;
+double AcknowledgedMs(const RequestSample& write, const Samples& samples, const Policy& policy) {
+  const double now = QuorumMs(write, samples, samples.keyspace.policy);
+  const double change = std::isfinite(now) ? QuorumMs(write, samples, policy) - now : 0;
   return std::max(0.0, Ms(write.latency_us()) + change);
 }
 
 // ---- Pairs of a write and a read.
 
-void AddPair(const RequestSample& write, const ReadPath& read, const Policy& present,
+void AddPair(const RequestSample& write, const ReadPath& read, const Samples& samples,
              const Policy& policy, double weight, Behaviour* behaviour) {
+  const Policy& present = samples.keyspace.policy;
   // With Raft, followers learn of a commit as much earlier as it is acknowledged.
   const Policy& timed = HasQuorums(policy) ? policy : present;
-  const double acknowledged = AcknowledgedMs(write, present, timed);
+  const double acknowledged = AcknowledgedMs(write, samples, timed);
   if (!std::isfinite(acknowledged) || !std::isfinite(read.latency)) {
     return;  // one of them would fail
   }
@@ -296,8 +343,8 @@ bool AddPairs(const Samples& samples, const std::vector<ReadPath>& reads,
       total += read->sample->weight();
     }
     for (const ReadPath* const read : chosen) {
-      AddPair(write, *read, samples.keyspace.policy, policy,
-              write.weight() * read->sample->weight() / total, behaviour);
+      AddPair(write, *read, samples, policy, write.weight() * read->sample->weight() / total,
+              behaviour);
     }
   }
   return 2 * paired > samples.writes.size();
@@ -309,7 +356,7 @@ Behaviour::Latency ReadLatency(const Samples& samples, const std::vector<ReadPat
   const Policy& present = samples.keyspace.policy;
   const Distribution real = LatenciesOf(measured);
   const Distribution model =
-      reads_alike ? real : LatenciesOf(ReplayReads(samples.reads, present, present));
+      reads_alike ? real : LatenciesOf(ReplayReads(samples, samples.reads, present, present));
   const Distribution changed = LatenciesOf(replayed);
   const auto at = [&](double fraction) {
     return changed.Percentile(fraction) +
@@ -326,7 +373,9 @@ Behaviour::Latency WriteLatency(const Samples& samples, const Policy& policy, do
     const double first_round = policy.atomic == present.atomic ? 0
                                : policy.atomic                 ? read_ms
                                                                : -Ms(write.sent_us());
-    latencies.Add(AcknowledgedMs(write, present, policy) + first_round, write.weight());
+    if (samples.IsIn(write.node_id(), samples.region)) {
+      latencies.Add(AcknowledgedMs(write, samples, policy) + first_round, write.weight());
+    }
   }
   return {latencies.empty()   ? Basis::kNoData
           : policy == present ? Basis::kMeasured
@@ -354,22 +403,44 @@ double ResolutionOf(const Samples& samples) {
   return 3 / std::max(3.0, std::min(reads, WeightsOf(samples.writes).EffectiveSize()));
 }
 
+std::vector<Samples> ByRegion(const Samples& samples) {
+  const Policy& policy = samples.keyspace.policy;
+  std::vector<std::string> names;
+  for (const auto* const regions : {&policy.regions, &policy.read_replicas}) {
+    std::ranges::transform(*regions, std::back_inserter(names), &client::RegionCount::name);
+  }
+  for (const RequestSample& read : samples.reads) {
+    const auto found = samples.regions.find(read.node_id());
+    if (found != samples.regions.end() && IsRegionWord(found->second) &&
+        std::ranges::count(names, found->second) == 0) {
+      names.push_back(found->second);
+    }
+  }
+  std::vector<Samples> all;
+  for (const std::string& name : names) {
+    Samples& own = all.emplace_back(samples);
+    own.region = name;
+    std::erase_if(own.reads, [&](const auto& read) { return !samples.IsIn(read.node_id(), name); });
+  }
+  return all;
+}
+
 Behaviour Replay(const Samples& samples, const Policy& policy) {
   const Policy& present = samples.keyspace.policy;
   const bool is_present = policy == present;
   std::vector<RequestSample> assumed_reads;
   assumed_reads.reserve(samples.writes.size());
   for (const RequestSample& write : samples.writes) {
-    assumed_reads.push_back(AssumedRead(write, assumed_reads.size(), policy.replicas));
+    assumed_reads.push_back(AssumedRead(write, assumed_reads.size(), samples));
   }
-  const std::vector<ReadPath> assumed = ReplayReads(assumed_reads, policy, policy);
+  const std::vector<ReadPath> assumed = ReplayReads(samples, assumed_reads, policy, policy);
   std::vector<ReadPath> measured;
   std::ranges::transform(samples.reads, std::back_inserter(measured), AsMeasured);
   const bool reads_alike = policy.read == present.read && policy.lease == present.lease &&
-                           client::OwnersIn(policy.read_quorum, policy.replicas) ==
-                               client::OwnersIn(present.read_quorum, present.replicas);
+                           client::OwnersIn(policy.read_quorum, policy) ==
+                               client::OwnersIn(present.read_quorum, present);
   std::vector<ReadPath> reads =
-      reads_alike ? measured : ReplayReads(samples.reads, present, policy);
+      reads_alike ? measured : ReplayReads(samples, samples.reads, present, policy);
   for (ReadPath& read : reads) {  // its receipt has relied on the present write quorum
     read.sees_all = read.sees_all && (is_present || !HasQuorums(policy));
   }

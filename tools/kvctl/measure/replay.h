@@ -4,6 +4,8 @@
 
 #include <chrono>
 #include <cstdint>
+#include <map>
+#include <string>
 #include <string_view>
 #include <vector>
 
@@ -21,7 +23,18 @@ struct Samples {
   std::chrono::milliseconds span{};
   std::vector<uint64_t> silent{};  // nodes whose samples are missing
   double failures = 0;             // requests a second that fail now, of which there are no samples
+  std::map<uint64_t, std::string> regions{};  // by node; empty if the keyspace names none
+  // If not empty, only the requests that began in this region count. Writes from all are read.
+  std::string region{};
+
+  [[nodiscard]] bool IsIn(uint64_t node, const std::string& name) const {
+    const auto found = regions.find(node);
+    return name.empty() || (found != regions.end() && found->second == name);
+  }
 };
+
+// Returns the samples of each region that has a replica or a sampled read, the home first.
+[[nodiscard]] std::vector<Samples> ByRegion(const Samples& samples);
 
 // Returns a distribution that has only the samples' weights.
 [[nodiscard]] Distribution WeightsOf(const std::vector<kv::v1::RequestSample>& samples);

@@ -84,6 +84,28 @@ Json LatencyJson(const Behaviour::Latency& latency) {
           {"p99_ms", Rounded(is_known ? latency.p99 : kNever)}};
 }
 
+Json FiguresJson(const TunedSetting& setting) {
+  const bool is_known = setting.stale_basis != Basis::kNoData;
+  return {{"read", LatencyJson(setting.read)},
+          {"write", LatencyJson(setting.write)},
+          {"stale",
+           {{"basis", NameOf(setting.stale_basis)},
+            {"probability", is_known ? Json(setting.stale_probability) : Json()},
+            {"below", setting.stale_is_limit}}}};
+}
+
+Json CurveJson(const Behaviour& behaviour) {
+  Json curve = Json::array();
+  for (size_t i = 0; behaviour.basis != Basis::kNoData && i < kCurveTimesMs.size(); ++i) {
+    const double time = kCurveTimesMs.at(i);
+    curve.push_back({{"after_ms", time},
+                     {"lower", 1 - behaviour.wait_max.FractionAbove(time)},
+                     {"estimate", 1 - behaviour.wait.FractionAbove(time)},
+                     {"upper", 1 - behaviour.wait_min.FractionAbove(time)}});
+  }
+  return curve;
+}
+
 std::string AdviceOf(const Samples& samples, const Tuning& tuning, const TuningGoals& goals) {
   if (samples.writes.empty()) {
     return "Nothing can be advised without writes.";
@@ -161,16 +183,21 @@ Json StalenessJson(const Samples& samples) {
   const Behaviour behaviour = Replay(samples, samples.keyspace.policy);
   Json json = WindowJson(samples);
   json["basis"] = NameOf(behaviour.basis);
-  json["curve"] = Json::array();
-  for (size_t i = 0; behaviour.basis != Basis::kNoData && i < kCurveTimesMs.size(); ++i) {
-    const double time = kCurveTimesMs.at(i);
-    json["curve"].push_back({{"after_ms", time},
-                             {"lower", 1 - behaviour.wait_max.FractionAbove(time)},
-                             {"estimate", 1 - behaviour.wait.FractionAbove(time)},
-                             {"upper", 1 - behaviour.wait_min.FractionAbove(time)}});
-  }
+  json["curve"] = CurveJson(behaviour);
   json["resolution"] = ResolutionOf(samples);
   json["replicas"] = ReplicasJson(samples);
+  for (const Samples& region : ByRegion(samples)) {
+    const Behaviour there = Replay(region, samples.keyspace.policy);
+    const auto wait = [&there](double fraction) {
+      return Rounded(there.basis == Basis::kNoData ? kNever
+                     : there.wait.empty()          ? 0
+                                          : std::max(0.0, there.wait.Percentile(fraction)));
+    };
+    json["regions"].push_back({{"region", region.region},
+                               {"basis", NameOf(there.basis)},
+                               {"wait_ms", {{"p50", wait(0.5)}, {"p99", wait(0.99)}}},
+                               {"curve", CurveJson(there)}});
+  }
   return json;
 }
 
@@ -181,20 +208,17 @@ Json TuningJson(const Samples& samples, const TuningGoals& goals, const Tuning& 
                    {"after_ms", goals.after_ms}};
   Json& settings = json["settings"] = Json::array();
   for (const TunedSetting& each : tuning.candidates) {
-    const bool is_known = each.stale_basis != Basis::kNoData;
-    settings.push_back({{"flags", each.flags},
-                        {"present", settings.empty()},
-                        {"chosen", tuning.choice == settings.size()},
-                        {"meets_goals", each.meets_goals},
-                        {"pacelc", client::Explain(each.policy).pacelc},
-                        {"read", LatencyJson(each.read)},
-                        {"write", LatencyJson(each.write)},
-                        {"stale",
-                         {{"basis", NameOf(each.stale_basis)},
-                          {"probability", is_known ? Json(each.stale_probability) : Json()},
-                          {"below", each.stale_is_limit}}},
-                        {"gained", each.change.gained},
-                        {"lost", each.change.lost}});
+    Json setting = {{"flags", each.flags},
+                    {"present", settings.empty()},
+                    {"chosen", tuning.choice == settings.size()},
+                    {"meets_goals", each.meets_goals},
+                    {"pacelc", client::Explain(each.policy).pacelc}};
+    setting.update(FiguresJson(each));
+    setting.update({{"gained", each.change.gained}, {"lost", each.change.lost}});
+    for (const TunedSetting& there : each.regions) {
+      setting["regions"].emplace_back(Json{{"region", there.region}}).update(FiguresJson(there));
+    }
+    settings.push_back(std::move(setting));
   }
   json["advice"] = AdviceOf(samples, tuning, goals);
   json["command"] = tuning.choice.value_or(0) == 0

@@ -96,14 +96,29 @@ std::string ReplicasText(const Json& report, bool has_log) {
       (has_log ? table : table.Without("lag p50").Without("lag p99").Without("lag max")).Aligned());
 }
 
+std::string RegionsText(const Json& report) {
+  Table table({"region", "at once", "p50", "p99", "basis"});
+  for (const Json& each : report["regions"]) {
+    if (!each["curve"].empty()) {
+      table.Add({each["region"], PercentText(each["curve"][0]["estimate"]),
+                 TimeText(each["wait_ms"]["p50"]), TimeText(each["wait_ms"]["p99"]),
+                 each["basis"]});
+    }
+  }
+  return "\nBy the reader's region: the chance to see a write at once, and the wait for it:\n" +
+         table.Aligned();
+}
+
 absl::Status RunStaleness(Context& context, client::Client* client, const StalenessFlags& flags) {
   const SamplesResult result = FetchSamples(context, client, flags);
   RETURN_IF_ERROR(context.Check(result));
   const Json report = StalenessJson(result.samples);
   if (context.format() == Format::kTable) {
     const bool has_log = result.samples.keyspace.policy.replication != client::Replication::kQuorum;
-    context.Write(SummaryLine(report) + (report["curve"].empty() ? "" : CurveText(report)) +
-                  (report["replicas"].empty() ? "" : ReplicasText(report, has_log)));
+    context.Write(
+        SummaryLine(report) + (report["curve"].empty() ? "" : CurveText(report)) +
+        (report["curve"].empty() || !report.contains("regions") ? "" : RegionsText(report)) +
+        (report["replicas"].empty() ? "" : ReplicasText(report, has_log)));
     return absl::OkStatus();
   }
   Table table({"after_ms", "lower", "estimate", "upper", "basis"});
@@ -134,10 +149,7 @@ Table TuningTable(const Json& report) {
   return table;
 }
 
-std::string TuningText(const Json& report) {
-  const auto mark = [](const Json& figure) {
-    return figure["basis"] == NameOf(Basis::kPredicted) ? "~" : "";
-  };
+std::vector<std::string> TuningRow(const char* sign, const std::string& name, const Json& figures) {
   const auto millis = [](const Json& time) {
     return time.is_null() ? "fails"
                           : fmt::format("{:.{}f}", time.get<double>(),
@@ -145,6 +157,19 @@ std::string TuningText(const Json& report) {
                                         : time < 10 ? 1
                                                     : 0);
   };
+  std::vector<std::string> row = {sign, name};
+  for (const Json& latency : {figures["read"], figures["write"]}) {
+    row.push_back(latency["basis"] == NameOf(Basis::kNoData)
+                      ? "-"
+                      : fmt::format("{}{}/{}",
+                                    latency["basis"] == NameOf(Basis::kPredicted) ? "~" : "",
+                                    millis(latency["p50_ms"]), millis(latency["p99_ms"])));
+  }
+  row.push_back(StaleText(figures["stale"]));
+  return row;
+}
+
+std::string TuningText(const Json& report) {
   Table table({"", "setting", "read ms", "write ms", "stale"});
   std::string lost;
   bool has_heading = false;
@@ -156,18 +181,13 @@ std::string TuningText(const Json& report) {
       }
       flags.resize(at);
     }
-    std::vector<std::string> row = {each["chosen"]        ? ">"
-                                    : each["meets_goals"] ? "+"
-                                                          : "",
-                                    flags + (each["present"] ? " (present)" : "")};
-    for (const Json& latency : {each["read"], each["write"]}) {
-      row.push_back(latency["basis"] == NameOf(Basis::kNoData)
-                        ? "-"
-                        : fmt::format("{}{}/{}", mark(latency), millis(latency["p50_ms"]),
-                                      millis(latency["p99_ms"])));
+    table.Add(TuningRow(each["chosen"]        ? ">"
+                        : each["meets_goals"] ? "+"
+                                              : "",
+                        flags + (each["present"] ? " (present)" : ""), each));
+    for (const Json& there : each.value("regions", Json::array())) {
+      table.Add(TuningRow("", "  in " + there["region"].get<std::string>(), there));
     }
-    row.push_back(StaleText(each["stale"]));
-    table.Add(std::move(row));
     for (const Json& text : each["chosen"] ? each["lost"] : Json::array()) {
       lost += Wrapped("lost: " + text.get<std::string>());
     }

@@ -25,9 +25,12 @@ constexpr size_t kWritesForAChangeMin = 100;
 std::string FlagsOf(const Policy& policy, const Policy& present) {
   std::string flags;
   if (policy.replication == client::Replication::kQuorum) {
+    const auto name = [&policy](QuorumSize size) {
+      return size >= QuorumSize::kLocal ? std::string(NameOf(size))
+                                        : fmt::to_string(client::OwnersIn(size, policy));
+    };
     flags =
-        fmt::format("--read {} --write {}{}", client::OwnersIn(policy.read_quorum, policy.replicas),
-                    client::OwnersIn(policy.write_quorum, policy.replicas),
+        fmt::format("--read {} --write {}{}", name(policy.read_quorum), name(policy.write_quorum),
                     policy.atomic    ? " --atomic"
                     : present.atomic ? " --no-atomic"
                                      : "");
@@ -45,7 +48,13 @@ std::string FlagsOf(const Policy& policy, const Policy& present) {
 std::vector<Policy> AlternativesTo(const Policy& present) {
   std::vector<Policy> all;
   const bool has_siblings = present.conflict == client::Conflict::kSiblings;
-  if (present.replication == client::Replication::kQuorum) {
+  if (client::HasRegionalQuorums(present)) {
+    for (const QuorumSize read : {QuorumSize::kLocal, QuorumSize::kEach}) {
+      for (const QuorumSize write : {QuorumSize::kLocal, QuorumSize::kEach}) {
+        all.push_back(client::Altered(present, {.read_quorum = read, .write_quorum = write}));
+      }
+    }
+  } else if (present.replication == client::Replication::kQuorum) {
     for (uint32_t i = 0; i < present.replicas * present.replicas; ++i) {
       all.push_back(client::Altered(
           present, {.read_quorum = static_cast<QuorumSize>((i / present.replicas) + 1),
@@ -84,7 +93,8 @@ TunedSetting Assess(const Samples& samples, const Policy& policy, const TuningGo
                          .change = client::ExplainChange(present, policy),
                          .read = behaviour.read,
                          .write = behaviour.write,
-                         .stale_basis = behaviour.basis};
+                         .stale_basis = behaviour.basis,
+                         .region = samples.region};
   const uint32_t bound_ms =
       policy.staleness_bound_ms == 0 ? kStalenessBoundMsDefault : policy.staleness_bound_ms;
   // No setting helps a client that asks for a weaker read mode itself.
@@ -98,10 +108,12 @@ TunedSetting Assess(const Samples& samples, const Policy& policy, const TuningGo
     candidate.stale_is_limit = seen < limit;
     candidate.stale_probability = std::max(seen, limit);
   }
-  candidate.meets_goals = candidate.write.basis != Basis::kNoData &&
-                          candidate.stale_basis != Basis::kNoData &&
-                          candidate.stale_probability <= goals.stale_probability &&
-                          std::max(candidate.read.p99, candidate.write.p99) < goals.p99_ms;
+  // A region may have only readers.
+  const bool has_writes = candidate.write.basis != Basis::kNoData;
+  candidate.meets_goals =
+      (has_writes || !samples.region.empty()) && candidate.stale_basis != Basis::kNoData &&
+      candidate.stale_probability <= goals.stale_probability &&
+      std::max(candidate.read.p99, has_writes ? candidate.write.p99 : 0) < goals.p99_ms;
   return candidate;
 }
 
@@ -115,15 +127,23 @@ Tuning Tune(const Samples& samples, const TuningGoals& goals) {
   for (const Policy& policy : AlternativesTo(present)) {
     tuning.candidates.push_back(Assess(samples, policy, goals));
   }
+  for (const Samples& region : ByRegion(samples)) {
+    for (TunedSetting& candidate : tuning.candidates) {
+      const TunedSetting& there =
+          candidate.regions.emplace_back(Assess(region, candidate.policy, goals));
+      // The average would hide a small region. One without readers has no say.
+      candidate.meets_goals = candidate.meets_goals && (there.meets_goals || region.reads.empty());
+    }
+  }
   const auto cost = [&](const TunedSetting& each) {
     return ((each.read.p50 * reads) + (each.write.p50 * writes.weight())) /
            (reads + writes.weight());
   };
   const auto is_out = [&](const TunedSetting& each) {
     const Policy& policy = each.policy;
-    const bool is_weaker = (present.atomic && !policy.atomic) ||
-                           client::OwnersIn(policy.write_quorum, policy.replicas) <
-                               client::OwnersIn(present.write_quorum, present.replicas);
+    const bool is_weaker =
+        (present.atomic && !policy.atomic) || client::OwnersIn(policy.write_quorum, policy) <
+                                                  client::OwnersIn(present.write_quorum, present);
     return std::tuple(!each.meets_goals, policy.durability != present.durability, is_weaker,
                       policy != present && samples.writes.size() < kWritesForAChangeMin);
   };

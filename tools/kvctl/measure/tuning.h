@@ -28,7 +28,10 @@ struct TunedSetting {
   double stale_probability = 0;
   // No more than three samples in all would be stale, so this is only an upper limit.
   bool stale_is_limit = false;
-  bool meets_goals = false;
+  bool meets_goals = false;  // in each region too
+  // The same for each region, if the keyspace names any.
+  std::string region{};
+  std::vector<TunedSetting> regions{};
 };
 
 struct Tuning {

@@ -28,7 +28,8 @@ std::string ReceiptText(const client::Receipt& receipt, int attempts) {
   std::string text = fmt::format("served by {} at node {}, {}", ServedByName(receipt.served_by),
                                  receipt.node_id, AgeText(receipt));
   if (IsOfQuorum(receipt)) {
-    text += fmt::format(", owners {}", fmt::join(receipt.owners, " "));
+    text += fmt::format(", owners {}{}", fmt::join(receipt.owners, " "),
+                        receipt.region.empty() ? "" : " in " + receipt.region);
   }
   if (!receipt.stand_ins.empty()) {
     text += fmt::format(", stand-ins {}", fmt::join(receipt.stand_ins, " "));
@@ -51,6 +52,9 @@ Json ReceiptJson(const client::Receipt& receipt) {
     json["owners"] = receipt.owners;
     json["stand_ins"] = receipt.stand_ins;
     json["restamped"] = receipt.restamped;
+  }
+  if (!receipt.region.empty()) {
+    json["region"] = receipt.region;
   }
   return json;
 }

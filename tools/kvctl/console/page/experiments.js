@@ -1,4 +1,4 @@
-// The lab's experiments. What they predict rests only on each key having one replica in each of the three zones.
+// The lab's experiments. What they predict rests only on how many replicas of each key a zone or a region has.
 
 // Replicas always lag by milliseconds. A read that is staler than this is marked.
 export const STALE_MS = 500;
@@ -187,8 +187,70 @@ const loseZones = (isAlone) => ({
   },
 });
 
+// The shortest round trip between two regions takes 60 ms.
+/** @type {Check} */
+const near = (stream) => works(stream) && stream.latency_ms < 55;
+/** @type {Check} */
+const far = (stream) => answers(stream) && stream.latency_ms >= 55;
+
+/** @type {(node: LabNode) => string} */
+export const regionOf = ({ zone }) => (zone.includes("/") ? (zone.split("/")[0] ?? "") : "");
+
+/** @type {Experiment} */
+const DISTANCE = {
+  name: "Look from afar",
+  question: "What does distance cost?",
+  setup: "Nothing is broken. The home of all three keyspaces is eu, which is 60 ms from us and 150 ms from ap.",
+  fault: "fast",
+  hits: (node) => regionOf(node) !== "eu",
+  claims: {
+    users: {
+      expect: "Only eu reads quickly. Every write is slow.",
+      why: "Its leaders are in eu, and a write needs a third copy from us. So it survives the loss of any region.",
+      holds: (hit, rest) => all(hit, far, far) && all(rest, near, far),
+    },
+    orders: {
+      expect: "All read quickly, but only eu writes quickly.",
+      why: "All its voters are in eu. The other regions have a read replica, which may lag a little.",
+      holds: (hit, rest) => all(hit, near, far) && all(rest, near, near),
+    },
+    carts: {
+      expect: "Everything is quick everywhere.",
+      why: "A request waits only for two of the three copies in its own region. Other regions see a write later.",
+      holds: (hit, rest) => all([...hit, ...rest], near, near),
+    },
+  },
+};
+
+/** @type {Experiment} */
+const CUT_REGION = {
+  name: "Cut off a region",
+  question: "What works without the home?",
+  setup: "eu, the home of all three keyspaces, reaches no other region.",
+  fault: "cut",
+  hits: (node) => regionOf(node) === "eu",
+  claims: {
+    users: {
+      expect: "eu refuses everything. The rest goes on.",
+      why: "us and ap have three of the five copies. They elect leaders, which move to us, the next region.",
+      holds: (hit, rest) => all(hit, fails, fails) && all(rest, fresh, works),
+    },
+    orders: {
+      expect: "eu goes on. The rest refuses writes, and its reads grow stale.",
+      why: "Read replicas do not vote, so they cannot take over. If eu never returned, its last writes would be lost.",
+      holds: (hit, rest) => all(hit, fresh, works) && all(rest, stale, fails),
+    },
+    carts: {
+      expect: "Both sides write, and both read stale values.",
+      why: "Each region sees its own writes. Press Heal all, and repair exchanges the others.",
+      holds: (hit, rest) => all([...hit, ...rest], stale, works),
+    },
+  },
+};
+
 /** @type {(nodes: LabNode[]) => Experiment[]} */
 export function experiments(nodes) {
+  if (nodes.some(regionOf)) return [DISTANCE, CUT_REGION];
   const isAlone = nodes.filter(({ zone }) => zone === "zone-a").length === 1;
   return [KILL_NODE, cutZone(isAlone), ISOLATE_NODE, SLOW_NETWORK, loseZones(isAlone)];
 }

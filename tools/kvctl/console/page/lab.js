@@ -2,11 +2,9 @@
 import { call, messageOf, repeat } from "./api.js";
 import { Past, timeChart } from "./charts.js";
 import { badge, button, card, h, link, note, patch, percent, prose, time } from "./dom.js";
-import { experiments, STALE_MS } from "./experiments.js";
+import { experiments, regionOf, STALE_MS } from "./experiments.js";
 
 const LAB_PAUSE_MS = 500;
-// The classes with which the lab creates its keyspaces.
-const CLASSES = new Map(Object.entries({ orders: "PC/EC", catalog: "PC/EL", carts: "PA/EC", clicks: "PA/EL" }));
 const MEANINGS = new Map(
   Object.entries({
     "PC/EC": "Never stale; would rather refuse",
@@ -31,7 +29,7 @@ function introduction() {
       h(
         "p",
         {},
-        "These nodes run on your machine. Four keyspaces, which are like tables, keep a copy of every key in each of three zones. They differ in two choices, and a PACELC class such as PC/EC names both.",
+        "These nodes run on your machine. Keyspaces, which are like tables, keep copies of every key in three zones or regions. They differ in two choices, and a PACELC class such as PC/EC names both.",
       ),
     ),
     card(
@@ -48,7 +46,7 @@ function introduction() {
 }
 
 /** @type {(state: Answers["lab"], cluster: Cluster | undefined) => Content} */
-function predictions({ nodes, keyspaces, experiment, begun, settled }, cluster) {
+function predictions({ nodes, keyspaces, classes, experiment, begun, settled }, cluster) {
   const running = experiments(nodes).find(({ name }) => name === experiment);
   if (!running)
     return note(
@@ -60,11 +58,11 @@ function predictions({ nodes, keyspaces, experiment, begun, settled }, cluster) 
     const clients = (/** @type {boolean} */ hit) =>
       nodes.filter((node) => running.hits(node) === hit).flatMap((node) => node.clients[i] ?? []);
     const isSeen = begun && settled && claim?.holds(clients(true), clients(false), orders);
-    const isAltered = cluster && cluster.keyspaces.find((each) => each.name === name)?.pacelc !== CLASSES.get(name);
+    const isAltered = cluster && cluster.keyspaces.find((each) => each.name === name)?.pacelc !== classes[i];
     return h(
       "div",
       { class: "claim" },
-      h("h3", {}, name, h("small", {}, CLASSES.get(name)), isSeen ? badge("✓ seen now", "healthy") : badge("expected")),
+      h("h3", {}, name, h("small", {}, classes[i]), isSeen ? badge("✓ seen now", "healthy") : badge("expected")),
       h("p", {}, claim?.expect),
       note(claim?.why),
       isAltered && h("p", { class: "error" }, "You have changed its class, so this may not hold."),
@@ -179,7 +177,7 @@ function matrix({ nodes, keyspaces }, cluster, act) {
 /** @type {(name: string, signal: AbortSignal, refresh: () => void) => View} */
 export function lab(_name, signal, refresh) {
   const [grid, status, hint] = [h("div", { class: "wide" }), h("span", { role: "status", class: "error" }), note("")];
-  const [choices, expected] = [h("div", { class: "experiments" }), h("div")];
+  const [choices, expected, regions] = [h("div", { class: "experiments" }), h("div"), h("span", { class: "actions" })];
   /** @type {Cluster | undefined} */
   let cluster;
   let refusal = "";
@@ -199,6 +197,14 @@ export function lab(_name, signal, refresh) {
     const attributes = { type: "button", "aria-label": name, "aria-pressed": String(name === experiment), onclick };
     return h("button", attributes, h("strong", {}, name), question);
   }
+  /** @type {(nodes: LabNode[]) => Element[]} */
+  const regionButtons = (nodes) =>
+    [...new Set(nodes.map(regionOf))].filter(Boolean).map((region) => {
+      const own = nodes.filter((node) => regionOf(node) === region);
+      const isCut = own.every(({ cut_off }) => cut_off);
+      const onclick = () => Promise.all(own.map(({ id }) => act(isCut ? "reconnect" : "cut", id)));
+      return h("button", { type: "button", "aria-pressed": String(isCut), onclick }, `Cut off ${region}`);
+    });
   const hurry = repeat(LAB_PAUSE_MS, signal, async () => {
     const state = await call("lab").catch((error) => patch(status, messageOf(error)));
     if (!state) return;
@@ -208,6 +214,7 @@ export function lab(_name, signal, refresh) {
       experiments(state.nodes).map((each) => choice(each, state)),
     );
     patch(expected, predictions(state, cluster));
+    patch(regions, regionButtons(state.nodes));
     patch(grid, matrix(state, cluster, act));
     patch(
       hint,
@@ -219,6 +226,7 @@ export function lab(_name, signal, refresh) {
     "span",
     { class: "actions" },
     status,
+    regions,
     button("Add a node", () => act("add")),
     button("Heal all", () => act("heal")),
   );

@@ -184,6 +184,8 @@ interface Answers {
   alter: { changed: boolean; gained: string[]; lost: string[]; pacelc: string; from: string };
   lab: {
     keyspaces: string[];
+    /** The PACELC classes with which the keyspaces were created. */
+    classes: string[];
     nodes: LabNode[];
     delay_ms: number;
     trouble: string;
@@ -218,7 +220,7 @@ interface Experiment {
   name: string;
   question: string;
   setup: string;
-  fault: "cut" | "slow" | "kill";
+  fault: "cut" | "slow" | "fast" | "kill";
   hits(node: LabNode): boolean;
   claims: Record<string, Claim>;
 }
