@@ -56,6 +56,17 @@ export interface Policy {
   conflict?: "lww" | "siblings";
   ttlMs?: number;
   changesMs?: number;
+  /** The replicas in each region, like `{ eu: 2, us: 1 }`. The first is the home. */
+  regions?: Readonly<Record<string, number>>;
+  readReplicas?: Readonly<Record<string, number>>;
+}
+
+function regionCounts(name: string, counts: unknown): Fields[] {
+  const isObject = typeof counts === "object" && counts !== null && !(Symbol.iterator in counts);
+  if (!isObject || Object.values(counts).some((replicas) => replicas !== Number(replicas) >>> 0)) {
+    throw new TypeError(`${name} must be like { eu: 2, us: 1 }, not ${inspect(counts)}`);
+  }
+  return Object.entries(counts).map(([region, replicas]) => ({ name: region, replicas }));
 }
 
 function policyFields(policy: Policy): Fields {
@@ -70,7 +81,8 @@ function policyFields(policy: Policy): Fields {
       throw new RangeError(`${name} must be a whole number below 2^32, not ${inspect(value)}`);
     }
     const plain = name.endsWith("Ms") ? toMs(name, value as number) : value;
-    fields[field.name] = field.resolvedType ? numberOf(field.resolvedType.name, name, value) : plain;
+    if (field.repeated) fields[field.name] = regionCounts(name, value);
+    else fields[field.name] = field.resolvedType ? numberOf(field.resolvedType.name, name, value) : plain;
   }
   return fields;
 }
@@ -105,7 +117,7 @@ export class Client {
     if (typeof region !== "string") throw new TypeError(`region must be a string, not ${inspect(region)}`);
     if (region.includes("/"))
       throw new RangeError(`region must be the first level of a zone, without "/", not '${region}'`);
-    this.#cluster = new Cluster(addresses, new Credentials(options), discover, region, logTo(options.logger));
+    this.#cluster = new Cluster(addresses, new Credentials(options, region), discover, region, logTo(options.logger));
   }
 
   /** Returns the calls on a keyspace, without checking that it exists. */

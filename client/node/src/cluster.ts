@@ -27,7 +27,7 @@ export interface RequestId {
 export interface KeyspaceInfo {
   isQuorum: boolean;
   /** The owners that a read needs to see every acknowledged write, if its read quorum has too few. */
-  freshQuorum: number | undefined;
+  freshQuorum: number | "each" | undefined;
   routesByTag: boolean;
   policyEpoch: Long;
 }
@@ -178,7 +178,8 @@ export class Cluster {
     const { read_quorum, write_quorum, replicas } = policy;
     const written = [write_quorum, (change?.from ?? policy).write_quorum].map((each) => ownersIn(each, replicas));
     const needed = replicas + 1 - Math.min(...written);
-    const freshQuorum = needed > ownersIn(read_quorum, replicas) ? needed : undefined;
+    const isRegional = ["local", "each"].includes(words("QuorumSize").get(write_quorum) ?? "");
+    const freshQuorum = isRegional ? "each" : needed > ownersIn(read_quorum, replicas) ? needed : undefined;
     this.keyspaces.set(name, { isQuorum, freshQuorum, routesByTag, policyEpoch: policy_epoch });
   }
 

@@ -20,10 +20,11 @@ export class Credentials {
   readonly #options: CredentialOptions;
   #pems: (Buffer | null)[] = [];
   #token: string | undefined;
-  #metadata = new Metadata();
+  readonly #region = new Metadata();
+  #metadata = this.#region;
   #readAt = 0;
 
-  constructor(options: CredentialOptions) {
+  constructor(options: CredentialOptions, region = "") {
     const { caFile, certFile, keyFile, token, tokenFile } = options;
     if (caFile === undefined && (certFile ?? keyFile ?? token ?? tokenFile) !== undefined) {
       throw new TypeError("a certificate or a token needs TLS: give caFile too");
@@ -33,6 +34,8 @@ export class Credentials {
     }
     if (token !== undefined && tokenFile !== undefined) throw new TypeError("give token or tokenFile, not both");
     this.#options = { caFile, certFile, keyFile, token, tokenFile };
+    // No keyspace can name a region with other characters, and gRPC refuses some.
+    if (/^[A-Za-z0-9._-]{1,64}$/.test(region)) this.#region.set("quorate-region", region);
     this.#readPems();
     this.#readToken();
   }
@@ -85,7 +88,7 @@ export class Credentials {
     if (text === this.#token) return;
     if (!/^[ -~]+$/.test(text ?? "")) throw new TypeError("a token must be one line of printable ASCII");
     this.#token = text;
-    this.#metadata = new Metadata();
+    this.#metadata = this.#region.clone();
     this.#metadata.set("authorization", `Bearer ${text}`);
   }
 }

@@ -35,7 +35,7 @@ const PAGE_LIMIT_DEFAULT = 100;
 const SCAN_OPTIONS = [...RANGE_OPTIONS, "limit", "reverse", "signal"];
 
 export type ReadMode = "linearizable" | "bounded" | "session" | "any";
-export type QuorumSize = "one" | "quorum" | "all" | number;
+export type QuorumSize = "one" | "quorum" | "all" | "local" | "each" | number;
 
 export interface KeyspaceOptions extends CallOptions {
   /** Bounds a call with all its retries. */
@@ -232,12 +232,14 @@ export class Keyspace {
     const range = { prefix: toBytes("prefix", prefix), keysOnly: true, limit: OPERATIONS_MAX };
     if (range.prefix.length === 0) throw new RangeError("prefix must not be empty");
     const fresh = await this.#withFreshReads(this.#signal(options));
+    // With siblings, a "local" delete would miss what the scan has found in other regions.
+    const deleter = fresh.#options.quorum === "each" ? fresh : this;
     let [count, hasDeleted] = [0, false];
     try {
       for (let cursor: string | null = ""; cursor !== null; ) {
         const page: Page = await fresh.page({ ...range, cursor });
         const keys = page.entries.map((entry) => entry.keyBuffer);
-        count += await this.deleteMany(keys, options);
+        count += await deleter.deleteMany(keys, options);
         [cursor, hasDeleted] = [page.cursor, true];
       }
       return count;

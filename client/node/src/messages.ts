@@ -26,6 +26,7 @@ export interface ConsistencyReceipt {
   group_id: Long;
   era: number;
   applied_index: Long;
+  region: string;
 }
 export interface ErrorDetail {
   reason: number;

@@ -29,6 +29,8 @@ export interface Receipt {
   groupId: number;
   era: number;
   appliedIndex: number;
+  /** Set with a "local" quorum: the only region whose owners were counted. */
+  region?: string;
 }
 
 /** The result of one operation. */
@@ -97,6 +99,7 @@ export function receiptOf(receipt: ConsistencyReceipt | null | undefined): Recei
     groupId: toNumber(receipt.group_id),
     era: receipt.era,
     appliedIndex: toNumber(receipt.applied_index),
+    ...(receipt.region && { region: receipt.region }),
   };
 }
 

@@ -1,6 +1,6 @@
 """A client: its keyspaces, and transactions across them."""
 
-from collections.abc import Awaitable, Callable, Iterable
+from collections.abc import Awaitable, Callable, Iterable, Mapping
 from typing import Any, Generic, Literal, TypeVar
 
 from . import op
@@ -73,8 +73,12 @@ class Client:
             durability: Literal["fsync", "buffered"] | None = None, value_bytes_max: int | None = None,
             read_quorum: QuorumSize | None = None, write_quorum: QuorumSize | None = None, atomic: bool | None = None,
             on_partition: Literal["strict", "sloppy"] | None = None, conflict: Literal["lww", "siblings"] | None = None,
-            ttl: Seconds | None = None, changes: Seconds | None = None) -> bool:
-        """Returns False if it exists with the same policy. docs/using/consistency.md explains the settings."""
+            ttl: Seconds | None = None, changes: Seconds | None = None, regions: Mapping[str, int] | None = None,
+            read_replicas: Mapping[str, int] | None = None) -> bool:
+        """Returns False if it exists with the same policy. docs/using/consistency.md explains the settings.
+
+        `regions` and `read_replicas` are like {"eu": 2, "us": 1}. The first of `regions` is the home.
+        """
         policy = _policy({setting: value for setting, value in locals().items()
                           if value is not None and setting not in ("self", "name")})
         if not isinstance(name, str | bytes):
@@ -128,6 +132,12 @@ def _policy(settings: dict[str, Any]) -> Any:
             setattr(policy, f"{name}_ms", op.to_ms(name, value))
         elif field.enum_type:
             setattr(policy, name, number_of(field.enum_type.name, name, value))
+        elif field.message_type:
+            try:
+                for region, replicas in value.items():
+                    getattr(policy, name).add(name=region, replicas=replicas)
+            except (AttributeError, TypeError, ValueError):
+                raise TypeError(f'{name} must be like {{"eu": 2, "us": 1}}, not {value!r:.80}') from None
         else:
             try:
                 setattr(policy, name, value)
@@ -164,12 +174,13 @@ class Connector(Generic[T]):
         `timeout` bounds each call with all its retries. With `discover`, the client also fails over to the other
         nodes, at their advertised addresses. `ca_file` turns on TLS. A certificate or a token authenticates the client.
         It prefers the nodes of `region`, which is the first level of their zone, or else those that answer fastest.
+        A "local" quorum counts the owners in `region`, or else in the keyspace's home.
         """
         if not isinstance(region, str | None):
             raise op.wrong_type("region", "str", region)
         if region and "/" in region:
             raise ValueError(f'region must be the first level of a zone, without "/", not {region!r}')
-        credentials = Credentials(ca_file, cert_file, key_file, token, token_file)
+        credentials = Credentials(ca_file, cert_file, key_file, token, token_file, region or "")
         return self._wrap(Client(Cluster(self._runtime, _addresses(endpoints), credentials, discover, region or ""),
                                  to_timeout(timeout)))
 

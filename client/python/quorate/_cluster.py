@@ -48,6 +48,8 @@ def _fresh_read(policy: Any, older: Any) -> dict[str, int]:
     """`older` is the policy before a change that is under way."""
     if policy.replication != _REPLICATION_QUORUM:
         return {"read_mode": number_of("ReadMode", "read", "linearizable")}
+    if words("QuorumSize").get(policy.write_quorum) in ("local", "each"):
+        return {"quorum": number_of("QuorumSize", "quorum", "each")}
     named = {"all": policy.replicas, "quorum": policy.replicas // 2 + 1}
     written = min(named.get(words("QuorumSize").get(each, "quorum"), each)
                   for each in (policy.write_quorum, older.write_quorum or policy.write_quorum))

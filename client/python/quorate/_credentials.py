@@ -1,8 +1,9 @@
-"""TLS and tokens. Their files may be replaced while the program runs."""
+"""What a client says of itself: its certificate and token, whose files may be replaced, and its region."""
 
 import contextlib
 import os
 import pathlib
+import re
 import ssl
 
 from ._runtime import now
@@ -23,7 +24,7 @@ def _metadata_of(token: str) -> Metadata:
 
 class Credentials:
     def __init__(self, ca_file: Path | None, cert_file: Path | None, key_file: Path | None, token: str | None,
-                 token_file: Path | None) -> None:
+                 token_file: Path | None, region: str = "") -> None:
         for name, given in dict(ca_file=ca_file, cert_file=cert_file, key_file=key_file, token_file=token_file).items():
             if given is not None and not isinstance(given, (str, os.PathLike)):
                 raise wrong_type(name, "a path", given)
@@ -37,6 +38,8 @@ class Credentials:
             raise ValueError("give token or token_file, not both")
         self._pem_files = (ca_file, key_file, cert_file)
         self._token_file = token_file
+        # No keyspace can name a region with other characters, and gRPC refuses some.
+        self._region: Metadata = (("quorate-region", region),) if re.fullmatch(r"[A-Za-z0-9._-]{1,64}", region) else ()
         self._metadata = () if token is None else _metadata_of(token)
         self._pems: tuple[bytes | None, ...] = ()
         self._read_pems()
@@ -58,7 +61,7 @@ class Credentials:
         if self._token_file is not None and now() > self._read_at + _REREAD_SECONDS:
             with contextlib.suppress(OSError, ValueError):
                 self._read_token()
-        return self._metadata
+        return self._metadata + self._region
 
     def _read_pems(self) -> None:
         pems = tuple(None if path is None else pathlib.Path(path).read_bytes() for path in self._pem_files)

@@ -22,7 +22,7 @@ from .op import UNSET, Data, Operation, Seconds, Unset
 
 T = TypeVar("T")
 ReadMode = Literal["linearizable", "bounded", "session", "any"]
-QuorumSize = Literal["one", "quorum", "all"] | int
+QuorumSize = Literal["one", "quorum", "all", "local", "each"] | int
 
 _METHODS = {kind: f"KeyValue.{kind.title()}" for kind in ("get", "put", "delete", "increment", "touch")}
 
@@ -151,12 +151,15 @@ class Keyspace:
         check_process = process_guard()
         info = await keyspace_info(self._cluster, self.name, self._timeout, fresh=True)
         scan = Scan(self._cluster, self.name, info.fresh_read, range_of(prefix=prefix) | {"keys_only": True})
+        # With siblings, a "local" delete would miss what the scan has found in other regions.
+        is_regional = info.fresh_read == {"quorum": number_of("QuorumSize", "quorum", "each")}
+        deleter = self.with_options(quorum="each") if is_regional else self
         count, has_deleted = 0, False
         try:
             while not scan.has_ended:
                 entries = await scan.read(OPERATIONS_MAX, self._timeout)
                 check_process()
-                count += await self.delete_many(each.key for each in entries)
+                count += await deleter.delete_many(each.key for each in entries)
                 has_deleted |= bool(entries)
         except QuorateError as error:
             if isinstance(error, NotDoneError) and not has_deleted:

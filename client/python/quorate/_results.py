@@ -23,6 +23,7 @@ class Receipt:
     group_id: int
     era: int
     applied_index: int
+    region: str | None = None  # with a "local" quorum, the only one whose owners were counted
 
 
 class _HasValue:
@@ -90,7 +91,8 @@ class Event(_HasValue):
 def receipt_of(receipt: Any) -> Receipt:
     return Receipt(words("ServedBy").get(receipt.served_by, "unknown"), receipt.node_id, receipt.linearizable,
                    receipt.age_max_ms / 1000 if receipt.HasField("age_max_ms") else None, receipt.owners[:],
-                   receipt.stand_ins[:], receipt.restamped, receipt.group_id, receipt.era, receipt.applied_index)
+                   receipt.stand_ins[:], receipt.restamped, receipt.group_id, receipt.era, receipt.applied_index,
+                   receipt.region or None)
 
 
 def result_of(operation: Operation, answer: Any, header: Any, receipt: Receipt | None = None) -> Result:
