@@ -38,6 +38,9 @@ resources:
 # More options of kvd (docs/operating/kvd.md), for example {cores: 4, cache-bytes: 1GiB}.
 options: {}
 
+# The region, which goes before each pod's zone. Without it, each zone counts as a region.
+region: ""
+
 # What the scheduler does if it cannot spread the pods evenly: ScheduleAnyway or DoNotSchedule.
 spread:
   zones: ScheduleAnyway

@@ -60,8 +60,11 @@ spec:
             - {name: KVD_ADVERTISE_PEER, value: "$(POD).{{ include "quorate.domain" . }}:7402"}
             - name: KVD_JOIN
               valueFrom: {configMapKeyRef: {name: {{ .Release.Name }}, key: join}}
-            - name: KVD_ZONE
+            - name: {{ if .Values.region }}ZONE{{ else }}KVD_ZONE{{ end }}
               valueFrom: {fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}}
+            {{- if .Values.region }}
+            - {name: KVD_ZONE, value: "{{ .Values.region }}/$(ZONE)"}
+            {{- end }}
             - {name: KVD_INSECURE, value: {{ .Values.insecure | default false | quote }}}
             {{- if .Values.tls.nodeSecret }}
             - {name: KVD_TLS_CA, value: /run/quorate/ca.crt}
