@@ -37,4 +37,5 @@ add_seeds(sim_mutant_without_fsync 1..3 1..10 --set lying_log_syncs=1 --kind cra
 # Each of these runs one workload, with the faults that it is for.
 add_seeds(sim_freshness 32..33 32..43 --workload freshness)
 add_seeds(sim_redis 1..6 1..100 --workload redis)
+add_seeds(sim_regions 1..4 1..40 --workload regions)
 add_seeds(sim_slow 1 1..5 --workload slow)

@@ -47,6 +47,7 @@ DEMANDED = """
     payments_repeated cache_evictions cache_waits
     redis_scripts redis_aborted redis_tryagain redis_unknown
     collections_unknown collections_restored collections_pages queues_woken queues_messages queues_repartitioned
+    regions_changed regions_read_replicas regions_reads_behind regions_stand_ins
     minorities_lost majorities_lost advice_recover_all advice_recover_state advice_recover_partition
     advice_drain advice_purge
     """.split()

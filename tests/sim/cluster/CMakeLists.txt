@@ -42,8 +42,9 @@ quorate_test(sim_pressure_test
 
 quorate_test(sim_regions_test
   LABELS sim-fast
-  SOURCES distant_copy_test.cc regions_test.cc sim_client_regions_test.cc ${QUORATE_SIM_MAIN}
-  DEPENDS quorate_sim_run)
+  SOURCES distant_copy_test.cc local_quorums_test.cc read_replicas_test.cc
+          regional_placement_test.cc regions_test.cc sim_client_regions_test.cc ${QUORATE_SIM_MAIN}
+  DEPENDS quorate_kvctl quorate_sim_run)
 
 quorate_test(sim_redis_test
   LABELS sim-fast

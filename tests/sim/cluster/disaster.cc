@@ -11,6 +11,7 @@
 
 #include "proto/keyspace_settings.h"
 #include "tests/sim/cluster/advice_follower.h"
+#include "tests/sim/cluster/sim_regions.h"
 #include "tests/sim/cluster/snapshot_delay.h"
 
 namespace quorate::sim {
@@ -162,7 +163,12 @@ class Disaster {
     cluster.SetFounders(cluster.size());  // so that the --join of new machines names a survivor
     std::vector<uint32_t> left(cluster.size());
     std::iota(left.begin(), left.end(), 1);
-    while (left.size() > 1 && lost_.size() < knobs_.machines_lost) {
+    size_t to_lose = std::min<size_t>(knobs_.machines_lost, left.size() - 1);
+    if (knobs_.regions != 0 && Chance(random_, 0.6)) {
+      left = MachinesIn(UniformBelow(random_, kRegionNames.size()), cluster.size());
+      to_lose = left.size();
+    }
+    while (lost_.size() < to_lose) {
       const auto lost = left.begin() + static_cast<ptrdiff_t>(UniformBelow(random_, left.size()));
       gone_.insert(cluster.node(*lost)->identity().node_id.value());
       cluster.Crash(*lost, CrashKind::kPowerLoss);

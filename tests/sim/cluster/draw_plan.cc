@@ -7,6 +7,7 @@
 #include "tests/sim/cluster/by_time.h"
 #include "tests/sim/cluster/fault_draw.h"
 #include "tests/sim/cluster/lasting_fault.h"
+#include "tests/sim/cluster/sim_regions.h"
 #include "tests/sim/sim_scheduler.h"
 #include "tests/sim/workloads/workload.h"
 
@@ -127,9 +128,12 @@ absl::Status SetKnobs(const Kinds& kinds, const PlanOptions& options, SeededRand
     // The slowest disks serve about three workloads. With more, their queues would only grow.
     knobs->read_delay_us = knobs->read_delay_us * 3 / std::max<size_t>(kinds.size(), 3);
     knobs->advice = 1;
-    knobs->machines_lost = Chance(random, 0.25) ? 1 + UniformBelow(random, knobs->nodes - 1) : 0;
+    knobs->machines_lost = Chance(random, knobs->regions != 0 ? 0.6 : 0.25)
+                               ? 1 + UniformBelow(random, knobs->nodes - 1)
+                               : 0;
     knobs->recover_all = Chance(random, 0.6) ? 1 : 0;
-    knobs->round_trip_ms = Chance(random, 0.15) ? 12 + UniformBelow(random, 20) : 0;
+    knobs->round_trip_ms =
+        Chance(random, knobs->regions != 0 ? 0.8 : 0.1) ? 12 + UniformBelow(random, 20) : 0;
     // A watch gets one page for each round trip, and with smaller ones would only fall behind.
     if (knobs->round_trip_ms > 0 && knobs->watch_page_bytes > 0) {
       knobs->watch_page_bytes = std::max<uint64_t>(knobs->watch_page_bytes, 2000);
@@ -205,6 +209,7 @@ absl::StatusOr<RunPlan> DrawPlan(const PlanOptions& options) {
                       .lease = plan.knobs.lease != 0,
                       .moves = plan.knobs.nodes > 3,
                       .buffered = plan.knobs.buffered != 0,
+                      .regions = plan.knobs.regions != 0,
                       .kinds = options.fault_kinds};
   if (mix.kinds.empty() && options.workloads.size() == 1) {
     mix.kinds = FindWorkload(options.workloads.front())->faults;
@@ -216,6 +221,11 @@ absl::StatusOr<RunPlan> DrawPlan(const PlanOptions& options) {
     return faults.status();
   }
   plan.faults = std::move(*faults);
+  for (Fault& fault : plan.faults) {
+    if (mix.regions && fault.kind == FaultKind::kSplit) {
+      fault.nodes = MachinesIn(RegionOfMachine(fault.nodes.front()), mix.nodes);
+    }
+  }
   if (!lasting.empty() && mix.nodes >= 3) {
     AddLastingFault(lasting, mix, streams.RandomFor("lasting fault"), &plan.faults);
     plan.knobs.seconds += kLastingFaultTime.count();

@@ -28,6 +28,8 @@ struct FaultMixOptions {
   // its node was stopped cleanly before, and no sync fails: what else holds is the same, and what
   // such faults do is buffered_test's.
   bool buffered = false;
+  // The lasting cut is between a region and the others.
+  bool regions = false;
   // Of FaultKindNames(); empty: all may be among them.
   std::vector<std::string> kinds{};
 };

@@ -2,6 +2,7 @@
 
 #include "tests/sim/cluster/by_time.h"
 #include "tests/sim/cluster/sim_cluster.h"
+#include "tests/sim/cluster/sim_regions.h"
 
 namespace quorate::sim {
 namespace {
@@ -39,6 +40,11 @@ LastingFault DrawLasting(std::string_view kind, const FaultMixOptions& options,
     return {{{.kind = FaultKind::kSlowSync, .node = node, .delay_ms = 150}},
             {{.kind = FaultKind::kSlowSync, .node = node}}};
   }
+  if (options.regions) {
+    return {
+        {{.kind = FaultKind::kSplit, .nodes = MachinesIn(RegionOfMachine(node), options.nodes)}},
+        {{.kind = FaultKind::kHeal}}};
+  }
   const auto other =
       static_cast<uint32_t>(1 + (node + UniformBelow(*random, options.nodes - 1)) % options.nodes);
   LastingFault cut{{{.kind = FaultKind::kCut, .node = node, .other = other}},
@@ -64,7 +70,7 @@ void AddLastingFault(std::string_view kind, const FaultMixOptions& options, Seed
   const LastingFault lasting = DrawLasting(kind, options, &random);
   Duration from = options.length + seconds(1);
   Duration until = options.length + kLastingFaultTime;
-  if (kind == "lasting-cut" && Chance(random, 0.3)) {
+  if (kind == "lasting-cut" && !options.regions && Chance(random, 0.3)) {
     from = seconds(1);
     for (const Fault& fault : std::vector(*faults)) {
       if (fault.at > from && (fault.kind == FaultKind::kHeal || fault.kind == FaultKind::kUncut)) {

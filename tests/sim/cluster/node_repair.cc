@@ -27,8 +27,8 @@ client::AdminOptions Quick() {
 bool Names(const client::Partition& partition, uint64_t node_id, bool coming_only) {
   const auto is_there = [node_id](const auto& replica) { return replica.node_id == node_id; };
   return std::any_of(partition.coming.begin(), partition.coming.end(), is_there) ||
-         (!coming_only &&
-          std::any_of(partition.replicas.begin(), partition.replicas.end(), is_there));
+         (!coming_only && (std::ranges::any_of(partition.replicas, is_there) ||
+                           std::ranges::any_of(partition.read_replicas, is_there)));
 }
 
 // A partition of which the node has a replica, or shall get one; empty: there is none.

@@ -13,9 +13,6 @@ using std::chrono::seconds;
 
 class RegionsTest : public testing::Test, protected RegionalNodes {
  protected:
-  // What disks and the network within a region may add.
-  static constexpr Duration kLocal = milliseconds(25);
-
   RegionsTest() : RegionalNodes(76, 6) {
     cluster_.SetRelays(true);
     Found("k", 1);
@@ -50,19 +47,6 @@ class RegionsTest : public testing::Test, protected RegionalNodes {
       slowest = std::max(slowest, TimeOf(machine, keyspace, request));
     }
     return slowest;
-  }
-  [[nodiscard]] GroupId GroupOf(const std::string& keyspace, int partition = 0) const {
-    return GroupId(cluster_.NewestView()->keyspace(keyspace)->partitions(partition).group_id());
-  }
-  // Returns its machine, or 0.
-  uint32_t LeaderOf(GroupId group) {
-    for (uint32_t machine = 1; machine <= cluster_.size(); ++machine) {
-      Node* const node = cluster_.node(machine);
-      if (node != nullptr && node->replica_host()->LeaderOf(group) == node->identity().node_id) {
-        return machine;
-      }
-    }
-    return 0;
   }
 };
 
@@ -156,7 +140,7 @@ TEST_F(RegionsTest, ADistantPreferredLeaderReturnsUnderWrites) {
   scheduler_.RunFor(seconds(5));
   ASSERT_TRUE(cluster_.Start(3).ok());
   const uint32_t other = LeaderOf(group);
-  ASSERT_NE(RegionOf(other), 2U);
+  ASSERT_NE(RegionOfMachine(other), 2U);
   internal::v1::Command put;
   put.mutable_put()->set_key("key");
   for (int i = 0; i < 1000 && LeaderOf(group) != 3; ++i) {

@@ -16,6 +16,7 @@
 #include "tests/sim/cluster/plan_words.h"
 #include "tests/sim/cluster/raft_observer.h"
 #include "tests/sim/cluster/run_floors.h"
+#include "tests/sim/cluster/sim_regions.h"
 #include "tests/sim/cluster/snapshot_delay.h"
 #include "tests/sim/workloads/workload.h"
 
@@ -143,10 +144,6 @@ class Runner {
       replication.chunks = {.whole_bytes_max = 80, .chunk_bytes = knobs.chunk_bytes};
     }
     cluster_.SetRelays(knobs.relay != 0);
-    for (uint32_t machine = 1; machine <= cluster_.size() && knobs.round_trip_ms > 0; ++machine) {
-      network_.SetRegion(SimCluster::AddressOf(machine), machine % 3);
-      network_.SetRoundTrip(machine % 3, (machine + 1) % 3, milliseconds(knobs.round_trip_ms));
-    }
     for (uint32_t node = 1; node <= cluster_.size(); ++node) {
       cluster_.machine(node).disk().SetSize(uint64_t{1} << 40);
     }
@@ -174,9 +171,19 @@ class Runner {
     }
   }
 
+  void SpreadOverRegions() {
+    for (uint32_t machine = 1; machine <= cluster_.size(); ++machine) {
+      network_.SetRegion(SimCluster::AddressOf(machine), RegionOfMachine(machine));
+      network_.SetRoundTrip(RegionOfMachine(machine), RegionOfMachine(machine + 1),
+                            milliseconds(plan_.knobs.round_trip_ms));
+      cluster_.SetZone(machine, plan_.knobs.regions != 0 ? ZoneOfMachine(machine) : "");
+    }
+  }
+
   bool SetUp() {
     const Knobs& knobs = plan_.knobs;
     SetNodeOptions();
+    SpreadOverRegions();
     client::Policy policy;
     if (knobs.changes_ms > 0) {
       policy.changes = milliseconds(knobs.changes_ms);

@@ -45,6 +45,7 @@ constexpr std::array kKnobNames = {
     KnobName{"watch_page_bytes", &Knobs::watch_page_bytes, 0, uint64_t{1} << 20},
     KnobName{"relay", &Knobs::relay, 0, 1},
     KnobName{"round_trip_ms", &Knobs::round_trip_ms, 0, 1000},
+    KnobName{"regions", &Knobs::regions, 0, 1},
     KnobName{"request_rows_max", &Knobs::request_rows_max, 0, 1'000'000},
     KnobName{"chunk_bytes", &Knobs::chunk_bytes, 0, uint64_t{1} << 20},
     KnobName{"advice", &Knobs::advice, 0, 1},

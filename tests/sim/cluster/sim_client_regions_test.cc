@@ -102,7 +102,7 @@ class ClientInCutRegionTest : public testing::Test, public RegionalNodes {
     Found("raft", 4);
     for (uint32_t inside = 1; inside <= cluster_.size(); inside += 3) {
       for (uint32_t other = 1; other <= cluster_.size(); ++other) {
-        if (RegionOf(other) != 0) {
+        if (RegionOfMachine(other) != 0) {
           network_.CutBothWays(SimCluster::AddressOf(inside), SimCluster::AddressOf(other));
         }
       }

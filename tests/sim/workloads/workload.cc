@@ -24,6 +24,7 @@
 #include "tests/sim/workloads/queues_workload.h"
 #include "tests/sim/workloads/quorum_workload.h"
 #include "tests/sim/workloads/redis_workload.h"
+#include "tests/sim/workloads/regions_workload.h"
 #include "tests/sim/workloads/register_workload.h"
 #include "tests/sim/workloads/repartition_workload.h"
 #include "tests/sim/workloads/ring_workload.h"
@@ -261,7 +262,8 @@ std::vector<WorkloadKind> OperatorKinds() {
            .share = 0.08,
            .brings = {"register", "quorum"},
            .knobs = {{"nodes", 5}, {"late_nodes", 1}},
-           .excludes = {"ring", "operator", "repartition", "keyspaces", "collections", "queues"}},
+           .excludes = {"ring", "operator", "repartition", "keyspaces", "collections", "queues",
+                        "regions"}},
           // A move by hand pins its partition, and the ring's bounds hold only without pins.
           {.name = "ring",
            .gap = milliseconds(500),
@@ -270,7 +272,7 @@ std::vector<WorkloadKind> OperatorKinds() {
            .share = 0.08,
            .brings = {"register", "quorum"},
            .knobs = {{"nodes", 6}, {"late_nodes", 2}, {"dead_node", 0}},
-           .excludes = {"operator", "collections", "queues"}},
+           .excludes = {"operator", "collections", "queues", "regions"}},
           {"operator", std::chrono::seconds(2), DrawMoves, MakeWorkload<MoveWorkload>},
           {.name = "repartition",
            .gap = std::chrono::seconds(4),
@@ -304,6 +306,18 @@ std::vector<WorkloadKind> OperatorKinds() {
            .prepare = PrepareQueues}};
 }
 
+WorkloadKind RegionsKind() {
+  return {.name = "regions",
+          .gap = milliseconds(30),
+          .draw = DrawRegions,
+          .make = MakeWorkload<RegionsWorkload>,
+          .share = 0.1,
+          .brings = {"register", "monotonic", "operator"},
+          .knobs = {{"nodes", 7}, {"regions", 1}, {"dead_node", 0}},
+          .drawn_knobs = {{"round_trip_ms", {0, 12, 30}}},
+          .prepare = PrepareRegions};
+}
+
 // These are in no mixture: each fills the nodes' queues or disks, and judges what that does.
 std::vector<WorkloadKind> LoadKinds() {
   // Three nodes, of which one is away now and then, with stores that write more at a time.
@@ -333,8 +347,8 @@ std::vector<WorkloadKind> LoadKinds() {
 const std::vector<WorkloadKind>& WorkloadKinds() {
   static const std::vector<WorkloadKind> kinds = [] {
     std::vector<WorkloadKind> all;
-    for (const auto& some :
-         {BasicKinds(), ConsistencyKinds(), FeatureKinds(), OperatorKinds(), LoadKinds()}) {
+    for (const auto& some : {BasicKinds(), ConsistencyKinds(), FeatureKinds(), OperatorKinds(),
+                             std::vector{RegionsKind()}, LoadKinds()}) {
       all.insert(all.end(), some.begin(), some.end());
     }
     return all;
