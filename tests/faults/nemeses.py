@@ -15,6 +15,7 @@ import flood
 import limits
 import memory
 import network
+import regions
 import repair
 import syscalls
 import wired
@@ -325,6 +326,8 @@ ALL = {
     "halves": Nemesis("the network falls into two parts", network.halves, NETWORK),
     "isolate": Nemesis("one node is cut off", lambda run: network.alone(run, run.rng.choice(run.nodes)), NETWORK),
     "isolate-leader": Nemesis("a leader is cut off", lambda run: network.alone(run, leader_of(run)), NETWORK),
+    "region": Nemesis("one of three regions is cut off; takes six nodes", regions.cut_off, NETWORK,
+                      nodes_min=regions.NODES_MIN),
     "bridge": Nemesis("two parts, and a node that sees both", network.bridge, NETWORK),
     "ring": Nemesis("each node sees its neighbours only; takes four nodes", network.ring, NETWORK, nodes_min=4),
     "one-way": Nemesis("a leader hears all, and nobody hears it", network.one_way, NETWORK),

@@ -15,6 +15,7 @@ import limits
 import measure
 import nemeses
 import proxies
+import regions
 import repair
 import report
 import wired
@@ -109,6 +110,8 @@ class Run:
             endpoint, command = f"{node.host}:{cluster.free_ports(1)[0]}", node.command
             node.command = lambda *more: command("--resp", f"{endpoint}={KEYSPACE}", *more)
             self.redis_endpoints.append(endpoint)
+        if "region" in self.options.nemesis:
+            regions.give_zone(node, self.nodes)
         nemeses.prepare(node, self.needed)
 
     @property
@@ -149,6 +152,8 @@ class Run:
                 self.end(fault)
 
     def create(self, keyspace, policy):
+        if "region" in self.options.nemesis:
+            policy = (*policy, *regions.flags_for(policy, self.rng))
         self.policies.append(" ".join(policy))
         created = cluster.run([os.path.join(BIN, "kvctl"), "--timeout", "60s", "--output", "json", "keyspace", "create",
                                keyspace, "--partitions", str(self.workload.partitions), *policy])

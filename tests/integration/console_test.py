@@ -513,10 +513,10 @@ class DemoTest(BrowserTest):
         for (keyspace, node), outcomes in expected.items():
             self.wait(lambda: self.cell(keyspace, node) == outcomes, f"{keyspace} at node {node}: {outcomes}")
 
-    def run_experiment(self, name):
+    def run_experiment(self, name, claims=4):
         self.press(name)
         self.see(name, ".experiments [aria-pressed=true]")
-        for place in range(1, 5):
+        for place in range(1, claims + 1):
             self.see("seen now", f".claim:nth-child({place}) .badge")
 
     def test_each_experiment_ends_as_it_predicts(self):
@@ -536,6 +536,14 @@ class DemoTest(BrowserTest):
         self.see("Slow the network", "[aria-pressed=true]")
         self.press("Slow down: node 1")
         self.see("Choose one")
+        self.assert_no_page_error()
+
+    def test_the_lab_cuts_off_a_region(self):
+        self.open(self.serve([KVCTL, "demo", "--regions", "--console", "--output", "jsonl"])[1]["console"])
+        self.run_experiment("Cut off a region", claims=3)
+        self.see("Cut off eu", "[aria-pressed=true]")
+        self.press("Cut off eu")
+        self.wait_for_cells({("orders", 2): ["ok", "ok"]})
         self.assert_no_page_error()
 
     def test_the_predictions_fit_a_lab_of_three_nodes(self):

@@ -1,0 +1,126 @@
+"""The keyspaces of docs/operating/regions.md on `kvctl demo --regions`, through kvctl, HTTP and the libraries."""
+
+import json
+import os
+import subprocess
+import urllib.request
+
+import cluster
+import libraries
+from cluster import CANNOT_SERVE, DONE, PATIENCE_S, ClusterTest, run, wait_until
+
+KVCTL = os.path.join(cluster.BIN, "kvctl")
+REGIONS = ("eu", "us", "ap")
+
+PYTHON = """
+import os, quorate
+with quorate.connect(os.environ["KVCTL_ENDPOINTS"], region="us", timeout=100) as client:
+    client.create_keyspace("py", partitions=1, replication="quorum", regions={"ap": 2, "us": 2}, conflict="siblings",
+                           read_quorum="local", write_quorum="local")
+    keys = client.keyspace("py")
+    keys.put("k", "v")
+    print(keys.read("k").receipt.region, keys.delete_prefix("k"))
+"""
+NODE = """
+const client = require(process.argv[1]).connect(process.env.KVCTL_ENDPOINTS, { region: "us", timeoutMs: 100_000 });
+(async () => {
+  await client.createKeyspace("js", { partitions: 1, replication: "quorum", regions: { ap: 2, us: 2 },
+                                      conflict: "siblings", readQuorum: "local", writeQuorum: "local" });
+  const keys = client.keyspace("js");
+  await keys.put("k", "v");
+  console.log((await keys.read("k")).receipt.region, await keys.deletePrefix("k"));
+})();
+"""
+
+
+class RegionsTest(ClusterTest):
+
+    @classmethod
+    def setUpClass(cls):
+        demo = subprocess.Popen([KVCTL, "demo", "--regions", "--output", "jsonl"], stdout=subprocess.PIPE,
+                                env={**os.environ, "KVCTL_TIMEOUT": "100s"})
+        cls.enterClassContext(demo)
+        cls.addClassCleanup(demo.terminate)
+        cls.ready = json.loads(demo.stdout.readline())
+        cls.endpoints = ",".join(cls.ready["endpoints"])
+
+    def kvctl(self, *words, code=DONE):
+        result = run([KVCTL, "--endpoints", self.endpoints, "--timeout", "100s", "--output", "json", *words])
+        self.assert_code(code, result)
+        return result.json()
+
+    def test_describe_and_what_if_say_what_a_region_pays_and_what_its_loss_costs(self):
+        def outlooks():
+            return {each["region"]: each for each in self.kvctl("keyspace", "describe", "orders")["by_region"]}
+
+        wait_until(lambda: (outlooks()["ap"]["write_ms"] or 0) >= 150, PATIENCE_S, "the round trips are measured")
+        self.assertEqual({name: (each["read_ms"], each["loss_stops_writes"], each["loss_loses_writes"])
+                          for name, each in outlooks().items()},
+                         {"eu": (0, True, True), "us": (0, False, False), "ap": (0, False, False)})
+        lost = {each["name"]: (each["writable"], each["may_lose_writes"], each["stopped_regions"])
+                for each in self.kvctl("what-if", "lose", "region=eu", code=CANNOT_SERVE)["keyspaces"]}
+        self.assertEqual([lost[name] for name in ("users", "orders", "carts")],
+                         [(4, 0, []), (0, 4, []), (4, 4, ["eu"])])
+
+    def test_regions_change_online(self):
+        for name, words in (("moved", ()), ("copied", ("--replication", "quorum"))):
+            self.kvctl("keyspace", "create", name, "--partitions", "1", "--regions", "eu=3", *words)
+            self.kvctl("put", name, "k", "v")
+            self.kvctl("keyspace", "alter", name, "--regions", "us=2,ap=1", "--home", "ap", "--wait")
+            self.assertEqual(self.kvctl("keyspace", "describe", name)["regions"], "ap=1,us=2")
+            replicas = self.kvctl("partition", "describe", name, "0")["replicas"]
+            self.assertEqual([REGIONS[(each["node"] - 1) % 3] for each in replicas], ["ap", "us", "us"])
+            self.assertEqual(self.kvctl("get", name, "k")["value"], "v")
+
+    def test_the_libraries_name_regions(self):
+        environment = {**libraries.ENVIRONMENT, "KVCTL_ENDPOINTS": self.endpoints}
+        for name, command in (("py", [*libraries.PYTHON, "-c", PYTHON]),
+                              ("js", ["node", "-e", NODE, os.path.join(cluster.TREE, "client/node")])):
+            self.assertEqual(subprocess.check_output(command, env=environment, text=True, timeout=PATIENCE_S), "us 1\n")
+            self.assertEqual(self.kvctl("keyspace", "describe", name)["regions"], "ap=2,us=2")
+
+    def test_staleness_and_tune_answer_for_each_region(self):
+        def curves():
+            for number in range(10):
+                self.kvctl("--region", "eu", "put", "carts", f"k{number}", "v")
+                for region in REGIONS:
+                    run([KVCTL, "--endpoints", self.endpoints, "--region", region, "get", "carts", f"k{number}"])
+            report = self.kvctl("staleness", "carts")
+            return {each["region"]: each["curve"][0]["estimate"] for each in report["regions"] if each["curve"]}
+
+        wait_until(lambda: curves().keys() == set(REGIONS), PATIENCE_S, "all regions have samples")
+        at_once = curves()
+        self.assertGreater(at_once["eu"], at_once["ap"])
+        tuned = run([KVCTL, "--endpoints", self.endpoints, "--output", "json", "tune", "carts"]).json()
+        settings = {each["flags"]: {there["region"]: there for there in each["regions"]} for each in tuned["settings"]}
+        self.assertGreaterEqual(settings["--read local --write each"]["eu"]["write"]["p50_ms"], 150)
+
+
+class HttpTest(ClusterTest):
+
+    def test_a_request_names_its_region_whichever_node_takes_it(self):
+        nodes, ports = self.new_cluster(4), cluster.free_ports(4)
+        for number, node in enumerate(nodes.nodes):
+            node.start("--zone", f"{REGIONS[number % 2]}/{number}", "--http-data", f"127.0.0.1:{ports[number]}")
+        for node in nodes.nodes:
+            node.wait_up()
+        self.assert_code(DONE, nodes.kvctl_again("init", endpoints=nodes.nodes[:1]))
+        for node in nodes.nodes:
+            node.wait_ready()
+        nodes.create_keyspace("carts", "--partitions", "1", "--replication", "quorum", "--regions", "eu=2,us=2",
+                              "--read", "local", "--write", "local", replicas=4)
+
+        def counted_region(node, method, query):
+            url = f"http://127.0.0.1:{ports[node]}/v1/keyspaces/carts/keys/k?timeout=100s{query}"
+            request = urllib.request.Request(url, b"v" if method == "PUT" else None, method=method)
+            with urllib.request.urlopen(request, timeout=PATIENCE_S) as answer:
+                return answer.headers["Quorate-Region"]
+
+        self.assertEqual(counted_region(0, "PUT", "&region=us"), "us")
+        self.assertEqual(counted_region(2, "GET", "&region=us"), "us")
+        self.assertEqual(counted_region(1, "PUT", ""), "eu")
+        self.assertIsNone(counted_region(1, "GET", "&quorum=each"))
+
+
+if __name__ == "__main__":
+    cluster.main()
