@@ -162,7 +162,7 @@ NodeId ScanOperation::FirstNodeOf(size_t partition) const {
     for (const auto* const replicas : {&placement.replicas(), &placement.read_replicas()}) {
       for (const kv::v1::ReplicaRef& replica : *replicas) {
         if (const NodeId node(replica.node_id());
-            trips.To(node) < trips.To(first) && SeemsAlive(node)) {
+            (trips.To(node) < trips.To(first) || !SeemsAlive(first)) && SeemsAlive(node)) {
           first = node;
         }
       }

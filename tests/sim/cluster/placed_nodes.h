@@ -2,6 +2,8 @@
 #ifndef TESTS_SIM_CLUSTER_PLACED_NODES_H_
 #define TESTS_SIM_CLUSTER_PLACED_NODES_H_
 
+#include <fmt/format.h>
+#include <fmt/ranges.h>
 #include <gmock/gmock.h>
 
 #include <algorithm>

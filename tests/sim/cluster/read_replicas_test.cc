@@ -91,8 +91,13 @@ TEST_F(ReadReplicasTest, ACutOffOneServesUntilItRestarts) {
   const uint32_t machine = MachineIn(kAp);
   kv::v1::GetRequest get;
   get.set_key(KeyOf(0));
+  const uint32_t neighbour = MachineIn(kAp, /*with_replica=*/false);
   CutOff(kAp);
-  EXPECT_TRUE(CallOn(machine, get).ok());
+  scheduler_.RunFor(70 * kSecond);  // the voters' distance is forgotten
+  const MonotonicTime began = scheduler_.Now();
+  EXPECT_TRUE(CallOn(neighbour, get).ok());
+  EXPECT_TRUE(CallOn(neighbour, kv::v1::ScanRequest()).ok());
+  EXPECT_LT(scheduler_.Now() - began, kLocal);
   cluster_.Crash(machine, CrashKind::kProcess);
   ASSERT_TRUE(cluster_.Start(machine).ok());
   scheduler_.RunFor(10 * kSecond);
