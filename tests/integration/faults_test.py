@@ -230,7 +230,8 @@ class MatrixTest(unittest.TestCase):
     def test_what_would_break_nothing_is_not_drawn(self):
         def drawn(nodes):
             return {name for _, names in matrix.plan(1, nodes) for name in names}
-        self.assertEqual(drawn(4), set(nemeses.ALL) - {"none"})
+        self.assertEqual(drawn(6), set(nemeses.ALL) - {"none"})
+        self.assertEqual(drawn(6) - drawn(4), {"region"})
         self.assertEqual(drawn(4) - drawn(3), {"ring", "star", "move"})
 
 
