@@ -72,7 +72,14 @@ void RoffPage::Paragraph(std::string_view text) {
 
 void RoffPage::Item(std::string_view term, std::string_view text) {
   after_title_ = false;
-  text_ += fmt::format(".TP\n\\fB{}\\fR\n", Escape(term));
+  constexpr size_t kUnbrokenBytesMax = 68;
+  std::string tag;
+  for (const char byte : Escape(term)) {
+    tag += byte;
+    // A long list of choices has no space at which its line could break.
+    tag += byte == '|' && term.size() > kUnbrokenBytesMax ? "\\:" : "";
+  }
+  text_ += fmt::format(".TP\n\\fB{}\\fR\n", tag);
   Line(text.empty() ? " " : text);
 }
 
