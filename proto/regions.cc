@@ -115,6 +115,16 @@ bool SameRegions(const RegionCounts& a, const RegionCounts& b) {
   });
 }
 
+uint32_t RegionalOwnersIn(kv::v1::QuorumSize size, const RegionCounts& regions) {
+  uint32_t local = regions.empty() ? 1 : UINT32_MAX;
+  uint32_t each = 0;
+  for (const RegionCount& region : regions) {
+    local = std::min(local, (region.replicas() / 2) + 1);
+    each += (region.replicas() / 2) + 1;
+  }
+  return size == kv::v1::QUORUM_SIZE_LOCAL ? local : each;
+}
+
 absl::Status ChangeRegions(const kv::v1::RegionChange& change, KeyspacePolicy* policy) {
   RegionCounts regions = change.has_regions() ? change.regions().regions() : policy->regions();
   if (!change.home().empty()) {

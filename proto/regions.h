@@ -35,6 +35,11 @@ inline constexpr uint32_t kRegionalReplicasMax = 15;
 // As in "eu=3,us=1".
 [[nodiscard]] std::string RegionsText(const RegionCounts& regions);
 [[nodiscard]] bool SameRegions(const RegionCounts& a, const RegionCounts& b);
+// Returns whether the keyspace may have a voter, an owner or a hint in the region.
+[[nodiscard]] inline bool AllowsRegion(const kv::v1::KeyspacePolicy& policy,
+                                       std::string_view region) {
+  return policy.regions().empty() || ReplicasIn(policy.regions(), region) != 0;
+}
 
 [[nodiscard]] inline bool IsRegional(kv::v1::QuorumSize size) {
   return size == kv::v1::QUORUM_SIZE_LOCAL || size == kv::v1::QUORUM_SIZE_EACH;
@@ -42,6 +47,8 @@ inline constexpr uint32_t kRegionalReplicasMax = 15;
 [[nodiscard]] inline bool HasRegionalQuorums(const kv::v1::KeyspacePolicy& policy) {
   return IsRegional(policy.write_quorum());
 }
+// Returns the fewest owners that form a `local` or an `each` quorum.
+[[nodiscard]] uint32_t RegionalOwnersIn(kv::v1::QuorumSize size, const RegionCounts& regions);
 
 // Also sets `replicas` to the sum of new regions. It fails only if the home is not among them.
 [[nodiscard]] absl::Status ChangeRegions(const kv::v1::RegionChange& change,

@@ -25,8 +25,9 @@ kv::v1::GetBalanceResponse BalanceStatusOf(const internal::v1::ClusterState& sta
   for (const internal::v1::NodeRecord& record : state.nodes()) {
     observed.try_emplace(NodeId(record.node().node_id()), NodeObservation{.changed_lately = true});
   }
+  const NodeConditions nodes(state, observed);
   const DiskCapacities disks(state, observed);
-  const std::vector<Replacement> replacements = ReplacementsFor(state, observed, disks);
+  const std::vector<Replacement> replacements = ReplacementsFor(nodes, NeedsOf(nodes, disks));
   const BalancePlan plan = BalancePlanFor(state, observed, disks);
   kv::v1::GetBalanceResponse response;
   *response.mutable_settings() = state.settings();

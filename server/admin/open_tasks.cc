@@ -96,9 +96,9 @@ void SurveyQueued(const std::vector<Replacement>& replacements, const NodeCondit
   }
 }
 
-void SurveyReadReplicas(const NodeConditions& nodes, const DiskCapacities& disks,
+void SurveyReadReplicas(const std::vector<ReadReplicaStep>& steps, const NodeConditions& nodes,
                         TaskSurvey* survey) {
-  for (const ReadReplicaStep& step : ReadReplicaStepsFor(nodes, disks)) {
+  for (const ReadReplicaStep& step : steps) {
     if (step.why_not.empty()) {  // the others are listed as held up
       survey->read_replicas[step.keyspace->keyspace_id()].insert(step.placement->partition());
     }
@@ -368,9 +368,10 @@ TaskSurvey SurveyTasks(const ClusterView& view, const NodeObservations& observed
   }
   SurveyNodesToReplace(state, observed, &survey);
   const DiskCapacities disks(state, observed);
-  const std::vector<Replacement> replacements = ReplacementsFor(state, observed, disks);
+  const ClusterNeeds needs = NeedsOf(nodes, disks);
+  const std::vector<Replacement> replacements = ReplacementsFor(nodes, needs);
   SurveyQueued(replacements, nodes, &survey);
-  SurveyReadReplicas(nodes, disks, &survey);
+  SurveyReadReplicas(ReadReplicaStepsFor(nodes, needs, replacements), nodes, &survey);
   if (state.settings().balance() && !AnyCanBegin(replacements)) {
     const BalancePlan plan = BalancePlanFor(state, observed, disks);
     survey.balance_moves = plan.moves;

@@ -164,8 +164,7 @@ std::vector<NodeId> StandInsOf(const ClusterView& view, const QuorumPartition& p
   std::vector<std::pair<uint64_t, NodeId>> ranked;
   const kv::v1::Keyspace* const keyspace = view.group(partition.group).keyspace;
   const auto is_in_regions = [keyspace](const kv::v1::Node& node) {
-    return keyspace == nullptr || keyspace->policy().regions().empty() ||
-           ReplicasIn(keyspace->policy().regions(), RegionOfZone(node.zone())) != 0;
+    return keyspace == nullptr || AllowsRegion(keyspace->policy(), RegionOfZone(node.zone()));
   };
   for (const internal::v1::NodeRecord& record : view.state().nodes()) {
     const NodeId node_id(record.node().node_id());

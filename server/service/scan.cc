@@ -150,25 +150,22 @@ void ScanOperation::Pump() {
 
 NodeId ScanOperation::FirstNodeOf(size_t partition) const {
   const kv::v1::PartitionPlacement& placement = *plan_.partitions[partition];
-  if (plan_.from_replicas &&
-      (ReplicaOn(plan_.view->self(), placement.replicas()) != nullptr ||
-       ReplicaOn(plan_.view->self(), placement.read_replicas()) != nullptr)) {
-    return plan_.view->self();
-  }
   const NodeId leader = context_->host->LeaderOf(GroupId(placement.group_id()));
-  NodeId first = !leader.IsZero() && SeemsAlive(leader) ? leader : OwnerFrom(placement, 0);
-  if (plan_.from_replicas && context_->liveness != nullptr) {
-    const RoundTrips& trips = context_->liveness->round_trips();
-    for (const auto* const replicas : {&placement.replicas(), &placement.read_replicas()}) {
-      for (const kv::v1::ReplicaRef& replica : *replicas) {
-        if (const NodeId node(replica.node_id());
-            (trips.To(node) < trips.To(first) || !SeemsAlive(first)) && SeemsAlive(node)) {
-          first = node;
-        }
-      }
-    }
+  if (!plan_.from_replicas && !leader.IsZero() && SeemsAlive(leader)) {
+    return leader;
   }
-  return first;
+  const std::vector<NodeId> nodes = CandidatesOf(placement);
+  const NodeId self = plan_.view->self();
+  return plan_.from_replicas && std::ranges::count(nodes, self) != 0 ? self
+                                                                     : LiveNodeFrom(nodes, 0);
+}
+
+std::vector<NodeId> ScanOperation::CandidatesOf(const kv::v1::PartitionPlacement& placement) const {
+  std::vector<NodeId> nodes = NodesThatServe(placement, plan_.from_replicas);
+  if (plan_.from_replicas && context_->liveness != nullptr) {
+    context_->liveness->round_trips().SortNearestFirst(nodes);
+  }
+  return nodes;
 }
 
 bool ScanOperation::SeemsAlive(NodeId node_id) const {
@@ -177,15 +174,13 @@ bool ScanOperation::SeemsAlive(NodeId node_id) const {
 
 // A request to a dead node costs a whole attempt timeout, and a scan of many partitions would pay
 // that many times over.
-NodeId ScanOperation::OwnerFrom(const kv::v1::PartitionPlacement& placement, int first) const {
-  const int owners = placement.replicas_size();
-  for (int i = 0; i < owners; ++i) {
-    const NodeId node(placement.replicas((first + i) % owners).node_id());
-    if (SeemsAlive(node)) {
+NodeId ScanOperation::LiveNodeFrom(const std::vector<NodeId>& nodes, size_t first) const {
+  for (size_t i = 0; i < nodes.size(); ++i) {
+    if (const NodeId node = nodes[(first + i) % nodes.size()]; SeemsAlive(node)) {
       return node;
     }
   }
-  return owners == 0 ? NodeId() : NodeId(placement.replicas(first % owners).node_id());
+  return nodes.empty() ? NodeId() : nodes[first % nodes.size()];
 }
 
 MonotonicTime ScanOperation::SearchTimeBefore(size_t later_shares) const {
@@ -354,20 +349,14 @@ void ScanOperation::Retry(Share share, NodeId leader, const absl::Status& why) {
   }
   const NodeId asked = share.node;
   ++share.attempts;
-  share.node = !leader.IsZero() && leader != asked
-                   ? leader
-                   : OwnerFrom(placement, static_cast<int>(share.attempts));
-  if (plan_.from_replicas && share.node == asked && share.attempts == 1) {
-    share.node = OwnerFrom(placement, 0);  // it was asked out of turn, for being near
-  }
-  // Every second try goes to a read replica, since the voters may be cut off.
-  const auto& readers = placement.read_replicas();
-  for (int i = 0; plan_.from_replicas && share.attempts % 2 == 1 && i < readers.size(); ++i) {
-    const NodeId node(
-        readers[(static_cast<int>(share.attempts / 2) + i) % readers.size()].node_id());
-    if (node != asked && SeemsAlive(node)) {
-      share.node = node;
-      break;
+  // A weak read does not wait for a leader that may be cut off.
+  if (!leader.IsZero() && leader != asked && (!plan_.from_replicas || SeemsAlive(leader))) {
+    share.node = leader;
+  } else {
+    const std::vector<NodeId> nodes = CandidatesOf(placement);
+    share.node = LiveNodeFrom(nodes, share.attempts);
+    if (plan_.from_replicas && share.node == asked && share.attempts == 1) {
+      share.node = LiveNodeFrom(nodes, 0);  // it was asked out of turn, for being this node
     }
   }
   const MonotonicTime now = context_->clock->Now();

@@ -95,8 +95,10 @@ class ScanOperation : public std::enable_shared_from_this<ScanOperation> {
                      MonotonicTime until);
   [[nodiscard]] NodeId FirstNodeOf(size_t partition) const;
   [[nodiscard]] bool SeemsAlive(NodeId node_id) const;
-  // Returns the first owner from index `first` on that seems alive, or else the one at `first`.
-  [[nodiscard]] NodeId OwnerFrom(const kv::v1::PartitionPlacement& placement, int first) const;
+  // Returns the first node from index `first` on that seems alive, or else the one at `first`.
+  [[nodiscard]] NodeId LiveNodeFrom(const std::vector<NodeId>& nodes, size_t first) const;
+  // Returns the nodes to try in turn. For a weak read, the nearest come first.
+  [[nodiscard]] std::vector<NodeId> CandidatesOf(const kv::v1::PartitionPlacement& placement) const;
   [[nodiscard]] PageQuery QueryOf(const Share& share);
   // Returns when a share must stop skipping deleted keys, to leave time for the later ones.
   [[nodiscard]] MonotonicTime SearchTimeBefore(size_t later_shares) const

@@ -24,15 +24,18 @@ constexpr uint64_t kDiskBytesPerKeptByteMax = 1000;
 // Returns whether the node could take a replica of the partition, given enough space.
 bool IsSpare(NodeId node, const NodeConditions& nodes,
              const kv::v1::PartitionPlacement& placement) {
-  const auto leaves_its_region = [&](const kv::v1::ReplicaRef& replica) {
-    return nodes.IsDrained(replica) && nodes.RegionOf(replica) == nodes.RegionOf(node);
+  const RegionCounts& regions =
+      FindGroupPlace(nodes.state(), placement.group_id()).keyspace->policy().regions();
+  const auto surplus_in = [&](std::string_view region) {
+    const auto is_there = [&](const auto& replica) { return nodes.RegionOf(replica) == region; };
+    return std::ranges::count_if(placement.replicas(), is_there) - ReplicasIn(regions, region);
+  };
+  const auto can_move_there = [&, to = nodes.RegionOf(node)](const kv::v1::ReplicaRef& replica) {
+    const std::string_view from = nodes.RegionOf(replica);
+    return nodes.IsDrained(replica) && (from == to || (surplus_in(from) > 0 && surplus_in(to) < 0));
   };
   return !nodes.IsDrained(node) && ReplicaOn(node, placement.replicas()) == nullptr &&
-         (FindGroupPlace(nodes.state(), placement.group_id())
-              .keyspace->policy()
-              .regions()
-              .empty() ||
-          std::ranges::any_of(placement.replicas(), leaves_its_region));
+         (regions.empty() || std::ranges::any_of(placement.replicas(), can_move_there));
 }
 
 bool HasNodeToMoveTo(const ClusterView& view, const NodeConditions& nodes,

@@ -52,7 +52,7 @@ uint64_t NodeConditions::BytesOf(const kv::v1::PartitionPlacement& placement) co
 }
 
 bool NodeConditions::IsInRegions(NodeId node, const kv::v1::KeyspacePolicy& policy) const {
-  return policy.regions().empty() || ReplicasIn(policy.regions(), RegionOf(node)) != 0;
+  return AllowsRegion(policy, RegionOf(node));
 }
 
 std::set<NodeId> NodeConditions::FreeFor(
@@ -68,6 +68,13 @@ std::set<NodeId> NodeConditions::FreeFor(
     free.erase(NodeId(replica.node_id()));
   }
   return free;
+}
+
+bool NodeConditions::HasMajority(const kv::v1::PartitionPlacement& placement,
+                                 bool (NodeConditions::*test)(const kv::v1::ReplicaRef&)
+                                     const) const {
+  const auto passes = [&](const kv::v1::ReplicaRef& replica) { return (this->*test)(replica); };
+  return 2 * std::ranges::count_if(placement.replicas(), passes) > placement.replicas_size();
 }
 
 const NodeConditions::Condition& NodeConditions::Of(NodeId node) const {

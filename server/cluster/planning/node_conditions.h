@@ -116,6 +116,10 @@ class NodeConditions {
     return ObservationOf(replica).IsAvailable() &&
            !ObservationOf(replica).silent.contains(replica.incarnation());
   }
+  // Returns whether `test`, such as IsFit, holds for a majority of the current replicas.
+  [[nodiscard]] bool HasMajority(const kv::v1::PartitionPlacement& placement,
+                                 bool (NodeConditions::*test)(const kv::v1::ReplicaRef&)
+                                     const) const;
 
  private:
   struct Condition {

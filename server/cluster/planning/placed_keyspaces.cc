@@ -116,16 +116,12 @@ std::vector<PlacedKeyspace> AsPlaced(const Keyspace& keyspace, const NodeConditi
   } else {
     AddParts(keyspace, policy.regions(), /*of_read_replicas=*/false, nodes, disks, &parts);
   }
-  if (ConcernsReadReplicas(keyspace)) {
+  if (!keyspace.policy().read_replicas().empty() ||
+      std::ranges::any_of(keyspace.partitions(), &PartitionPlacement::read_replicas_size)) {
     AddParts(keyspace, IsHidden(keyspace) ? RegionCounts() : policy.read_replicas(),
              /*of_read_replicas=*/true, nodes, disks, &parts);
   }
   return parts;
-}
-
-bool ConcernsReadReplicas(const Keyspace& keyspace) {
-  return !keyspace.policy().read_replicas().empty() ||
-         std::ranges::any_of(keyspace.partitions(), &PartitionPlacement::read_replicas_size);
 }
 
 ReplacementPlan ReplacementPlanFor(const NodeConditions& nodes, const DiskCapacities& disks,
@@ -153,14 +149,16 @@ ReplacementPlan ReplacementPlanFor(const NodeConditions& nodes, const DiskCapaci
   return plan;
 }
 
-ReplicaNeeds NeedsIn(ReplacementPlan plan, bool of_read_replicas) {
-  ReplicaNeeds needs;
+ClusterNeeds NeedsOf(const NodeConditions& nodes, const DiskCapacities& disks) {
+  ReplacementPlan plan = ReplacementPlanFor(nodes, disks, Avoid::kLostNodes);
+  ClusterNeeds needs;
+  const auto need_of = [&needs](const auto& entry) -> ReplicaNeed& {
+    ReplicaNeeds& kind = entry.of_read_replica ? needs.read_replicas : needs.replicas;
+    return kind[{entry.keyspace_id, entry.partition}];
+  };
   for (const PlannedReplacement& planned : plan.replacements) {
     const ReplicaMove& move = planned.move;
-    if (move.of_read_replica != of_read_replicas) {
-      continue;
-    }
-    ReplicaNeed& need = needs[{move.keyspace_id, move.partition}];
+    ReplicaNeed& need = need_of(move);
     if (planned.reason == MoveReason::kLacks) {
       need.lacking.push_back(move.to);
     } else if (planned.reason == MoveReason::kLeaves) {
@@ -172,9 +170,7 @@ ReplicaNeeds NeedsIn(ReplacementPlan plan, bool of_read_replicas) {
     }
   }
   for (Unplaced& unplaced : plan.unplaced) {
-    if (unplaced.of_read_replica == of_read_replicas) {
-      needs[{unplaced.keyspace_id, unplaced.partition}].why_unplaced = std::move(unplaced.why);
-    }
+    need_of(unplaced).why_unplaced = std::move(unplaced.why);
   }
   return needs;
 }

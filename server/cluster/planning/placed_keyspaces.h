@@ -18,8 +18,6 @@ namespace quorate {
 
 // Returns where a partition's replicas will be once any open move completes.
 [[nodiscard]] PartitionOwners TargetOwners(const kv::v1::PartitionPlacement& placement);
-// Returns whether the keyspace has or names read replicas.
-[[nodiscard]] bool ConcernsReadReplicas(const kv::v1::Keyspace& keyspace);
 // Returns the read replica that is to take this one's place, or null.
 [[nodiscard]] const kv::v1::ReplicaRef* SuccessorOf(const kv::v1::ReplicaRef& read_replica,
                                                     const kv::v1::PartitionPlacement& placement);
@@ -48,7 +46,12 @@ struct ReplicaNeed {
 using ReplicaNeeds =
     std::map<std::pair<uint64_t /*keyspace*/, uint32_t /*partition*/>, ReplicaNeed>;
 
-[[nodiscard]] ReplicaNeeds NeedsIn(ReplacementPlan plan, bool of_read_replicas);
+// The result of one run of the planner.
+struct ClusterNeeds {
+  ReplicaNeeds replicas{};  // voters and owners
+  ReplicaNeeds read_replicas{};
+};
+[[nodiscard]] ClusterNeeds NeedsOf(const NodeConditions& nodes, const DiskCapacities& disks);
 
 }  // namespace quorate
 

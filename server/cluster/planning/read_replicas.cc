@@ -1,9 +1,10 @@
 #include "server/cluster/planning/read_replicas.h"
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
-#include "server/cluster/planning/placed_keyspaces.h"
+#include "server/cluster/planning/move_end.h"
 #include "server/cluster/state/state_lookup.h"
 
 namespace quorate {
@@ -13,17 +14,25 @@ using internal::v1::ChangeReadReplica;
 using kv::v1::PartitionPlacement;
 using kv::v1::ReplicaRef;
 
-bool HasSoundMajority(const PartitionPlacement& placement, const NodeConditions& nodes) {
-  const auto is_sound = [&nodes](const ReplicaRef& replica) { return nodes.IsSound(replica); };
-  return 2 * std::ranges::count_if(placement.replicas(), is_sound) > placement.replicas_size();
-}
-
 ChangeReadReplica ChangeOf(const PartitionPlacement& placement, const ReplicaRef* leaving) {
   ChangeReadReplica change;
   change.set_group_id(placement.group_id());
   change.set_placement_epoch(placement.epoch());
   change.set_leaving(leaving == nullptr ? 0 : leaving->incarnation());
   return change;
+}
+
+// Returns whether a wanted read replica is being filled, or can be added now.
+bool GainsReadReplica(const PartitionPlacement& placement, const ReplicaNeed& need,
+                      const NodeConditions& nodes) {
+  const auto is_being_filled = [&](const ReplicaRef& replica) {
+    return nodes.IsFit(replica) && !nodes.IsFilled(replica) &&
+           std::ranges::count(need.surplus, NodeId(replica.node_id())) == 0;
+  };
+  return std::ranges::any_of(placement.read_replicas(), is_being_filled) ||
+         std::ranges::any_of(need.lacking, [&](NodeId to) {
+           return AddReadReplica(placement, NodeId(), to, nodes).has_value();
+         });
 }
 
 bool ShouldDrop(const ReplicaRef& replica, const PartitionPlacement& placement,
@@ -45,9 +54,16 @@ bool ShouldDrop(const ReplicaRef& replica, const PartitionPlacement& placement,
          std::ranges::count(need.leaving, node, &std::pair<NodeId, NodeId>::first) == 0;
 }
 
-std::optional<ChangeReadReplica> NextChange(const PartitionPlacement& placement,
-                                            const ReplicaNeed& need, const NodeConditions& nodes) {
-  const bool is_spare = HasSoundMajority(placement, nodes);
+std::optional<ChangeReadReplica> NextChange(const PartitionPlacement& placement, ReplicaNeed need,
+                                            const NodeConditions& nodes, bool voters_move) {
+  // A surplus one may be the only copy outside the voters' region.
+  if (voters_move || GainsReadReplica(placement, need, nodes)) {
+    std::erase_if(need.surplus, [&](NodeId node) {
+      const ReplicaRef& replica = *ReplicaOn(node, placement.read_replicas());
+      return nodes.IsFit(replica) && nodes.IsFilled(replica) && !nodes.IsDrained(node);
+    });
+  }
+  const bool is_spare = nodes.HasMajority(placement, &NodeConditions::IsSound);
   for (const ReplicaRef& replica : placement.read_replicas()) {
     if (nodes.IsRemoved(replica) || (is_spare && ShouldDrop(replica, placement, need, nodes))) {
       return ChangeOf(placement, &replica);
@@ -74,7 +90,7 @@ std::optional<ChangeReadReplica> AddReadReplica(const PartitionPlacement& placem
                                                 NodeId to, const NodeConditions& nodes) {
   const ReplicaRef* const leaving = ReplicaOn(from, placement.read_replicas());
   if (!placement.coming().empty() || placement.replicas_size() < 2 ||
-      !HasSoundMajority(placement, nodes) || HoldsReplica(to, placement) ||
+      !nodes.HasMajority(placement, &NodeConditions::IsSound) || HoldsReplica(to, placement) ||
       !nodes.ObservationOf(to).IsAvailable() || (leaving != nullptr && leaving->replaces() != 0)) {
     return std::nullopt;
   }
@@ -84,22 +100,29 @@ std::optional<ChangeReadReplica> AddReadReplica(const PartitionPlacement& placem
 }
 
 std::vector<ReadReplicaStep> ReadReplicaStepsFor(const NodeConditions& nodes,
-                                                 const DiskCapacities& disks) {
-  std::vector<ReadReplicaStep> steps;
-  if (std::ranges::none_of(nodes.state().keyspaces(), ConcernsReadReplicas)) {
-    return steps;
+                                                 const ClusterNeeds& needs,
+                                                 const std::vector<Replacement>& replacements) {
+  std::set<uint64_t> about_to_move;
+  for (const Replacement& replacement : replacements) {
+    if (replacement.begin) {
+      about_to_move.insert(replacement.placement->group_id());
+    }
   }
-  ReplicaNeeds needs =
-      NeedsIn(ReplacementPlanFor(nodes, disks, Avoid::kLostNodes), /*of_read_replicas=*/true);
+  std::vector<ReadReplicaStep> steps;
   for (const kv::v1::Keyspace& keyspace : nodes.state().keyspaces()) {
     for (const PartitionPlacement& placement : keyspace.partitions()) {
-      const auto found = needs.extract({keyspace.keyspace_id(), placement.partition()});
-      if (!found && placement.read_replicas().empty()) {
+      const auto found = needs.read_replicas.find({keyspace.keyspace_id(), placement.partition()});
+      const bool has_need = found != needs.read_replicas.end();
+      if (!has_need && placement.read_replicas().empty()) {
         continue;
       }
-      const ReplicaNeed need = found ? found.mapped() : ReplicaNeed();
-      auto change = NextChange(placement, need, nodes);
-      if (change || found) {
+      const ReplicaNeed need = has_need ? found->second : ReplicaNeed();
+      // A voter that cannot move may be waiting for a read replica's node.
+      const bool voters_move =
+          about_to_move.contains(placement.group_id()) ||
+          (!placement.coming().empty() && WhyMoveCannotEnd(&keyspace, placement, nodes).empty());
+      auto change = NextChange(placement, need, nodes, voters_move);
+      if (change || has_need) {
         std::string why_not = change ? "" : need.why_unplaced;
         steps.push_back({&keyspace, &placement, std::move(change), std::move(why_not)});
       }

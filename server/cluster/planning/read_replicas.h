@@ -1,8 +1,9 @@
 // Pure functions that decide which read replicas to add and to drop.
 //
 // A read replica moves in two steps: its successor is added, and it is dropped once that has its
-// data. Nothing is dropped while the voters lack a healthy majority, since a read replica may then
-// be the last copy.
+// data. After a change of regions, a surplus one likewise stays while new copies are being made.
+// Nothing is dropped while the voters lack a healthy majority, since a read replica may then be the
+// last copy.
 #ifndef SERVER_CLUSTER_PLANNING_READ_REPLICAS_H_
 #define SERVER_CLUSTER_PLANNING_READ_REPLICAS_H_
 
@@ -11,8 +12,9 @@
 #include <vector>
 
 #include "internal/v1/cluster_state.pb.h"
-#include "server/cluster/planning/disk_capacities.h"
 #include "server/cluster/planning/node_conditions.h"
+#include "server/cluster/planning/placed_keyspaces.h"
+#include "server/cluster/planning/replacements.h"
 
 namespace quorate {
 
@@ -26,8 +28,9 @@ struct ReadReplicaStep {
 
 // Returns an entry for each partition that needs a change. The pointers are valid as long as the
 // state.
-[[nodiscard]] std::vector<ReadReplicaStep> ReadReplicaStepsFor(const NodeConditions& nodes,
-                                                               const DiskCapacities& disks);
+[[nodiscard]] std::vector<ReadReplicaStep> ReadReplicaStepsFor(
+    const NodeConditions& nodes, const ClusterNeeds& needs,
+    const std::vector<Replacement>& replacements);
 
 // Returns the command that adds a read replica on `to`, in place of any on `from`, or nullopt if
 // that is not possible now.

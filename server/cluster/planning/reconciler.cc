@@ -40,12 +40,6 @@ std::vector<ReplicaRef> AllOnlyIn(const Replicas& a, const Replicas& b) {
   return only;
 }
 
-// Returns whether the voters have a majority, without which no read replica is filled.
-bool IsServed(const PartitionPlacement& placement, const NodeConditions& nodes) {
-  const auto votes = [&nodes](const ReplicaRef& replica) { return nodes.Votes(replica); };
-  return 2 * std::ranges::count_if(placement.replicas(), votes) > placement.replicas_size();
-}
-
 // Rates the least healthy replica from 0 (unavailable) to 3 (fit). An empty list rates 3.
 int WorstOf(const std::vector<ReplicaRef>& replicas, const NodeConditions& nodes) {
   int worst = 3;
@@ -124,7 +118,9 @@ class ReconcilePass {
         disks_(disks),
         meta_(*PlacementOf(state, kMetaGroup.value())),
         meta_step_(MetaStep(state, observed, disks_)),
-        replacements_(ReplacementsFor(state, observed, disks_)) {
+        needs_(NeedsOf(nodes_, disks_)),
+        replacements_(ReplacementsFor(nodes_, needs_)),
+        read_replica_steps_(ReadReplicaStepsFor(nodes_, needs_, replacements_)) {
     for (const Replacement& replacement : replacements_) {
       if (replacement.rank == 2 && replacement.begin) {
         exchanges_[replacement.placement->group_id()] = &replacement;
@@ -138,7 +134,8 @@ class ReconcilePass {
         AddOpen(keyspace, placement);
       }
       for (const ReplicaRef& replica : placement.read_replicas()) {
-        if (!nodes_.IsFilled(replica) && IsServed(placement, nodes_)) {
+        // Without a majority of the voters, nobody fills it.
+        if (!nodes_.IsFilled(replica) && nodes_.HasMajority(placement, &NodeConditions::Votes)) {
           steps_.CountFilling(NodeId(replica.node_id()));
         }
       }
@@ -263,7 +260,7 @@ class ReconcilePass {
   }
 
   void AddReadReplicas() {
-    for (ReadReplicaStep& step : ReadReplicaStepsFor(nodes_, disks_)) {
+    for (ReadReplicaStep& step : read_replica_steps_) {
       if (step.change) {
         steps_.ChangeReadReplica(*std::move(step.change));
       }
@@ -310,7 +307,9 @@ class ReconcilePass {
   const DiskCapacities& disks_;
   const PartitionPlacement meta_;
   std::optional<internal::v1::BeginMove> meta_step_;
+  const ClusterNeeds needs_;
   std::vector<Replacement> replacements_;
+  std::vector<ReadReplicaStep> read_replica_steps_;
   // The moves that would improve a group's zone spread now.
   std::map<uint64_t /*group*/, const Replacement*> exchanges_;
   StepList steps_{disks_};

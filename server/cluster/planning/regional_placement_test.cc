@@ -1,5 +1,6 @@
 // What the cluster state accepts for keyspaces that name regions, and what the reconciler plans.
 #include "gmock/gmock.h"
+#include "server/cluster/planning/early_purge.h"
 #include "server/cluster/planning/reconciler_fixture.h"
 #include "server/cluster/state/keyspace_policy.h"
 #include "server/replication/feature_level.h"
@@ -58,6 +59,10 @@ class RegionalReconcilerTest : public ReconcilerTest {
   }
 
   void Place(const Counts& regions, const Counts& readers) {
+    Alter(regions, readers);
+    Run();
+  }
+  void Alter(const Counts& regions, const Counts& readers) {
     ClusterCommand command;
     auto& resize = *command.mutable_resize_keyspace();
     resize.set_keyspace_id(state_.keyspaces(0).keyspace_id());
@@ -66,7 +71,6 @@ class RegionalReconcilerTest : public ReconcilerTest {
     *resize.mutable_regions()->mutable_read_replicas()->mutable_regions() = CountsOf(readers);
     EXPECT_EQ(FeatureLevelOf(command), kRegionsFrom);
     Apply(command);
-    Run();
   }
   absl::Status RestartEmptyOn(uint64_t node) {
     ClusterCommand command;
@@ -87,6 +91,57 @@ TEST_F(RegionalReconcilerTest, ADrainedReadReplicaStaysUntilItsSuccessorIsFilled
   Sight(successor.node_id()).filled.insert(successor.incarnation());
   Run();
   EXPECT_EQ(Reader().incarnation(), successor.incarnation());
+}
+
+TEST_F(RegionalReconcilerTest, AReadReplicaStaysUntilThatOfItsNewRegionIsFilled) {
+  AddNode(8, "ap/8");
+  Sight(Reader().node_id()).filled.insert(Reader().incarnation());
+  Place({{"eu", 3}}, {{"ap", 1}});
+  ASSERT_EQ(Partitions()[0].read_replicas_size(), 2);
+  Sight(8).filled.insert(Partitions()[0].read_replicas(1).incarnation());
+  Run();
+  EXPECT_EQ(Reader().node_id(), 8U);
+}
+
+TEST_F(RegionalReconcilerTest, AReadReplicaStaysUntilAVoterNeedsItsNode) {
+  Sight(Reader().node_id()).filled.insert(Reader().incarnation());
+  Alter({{"us", 3}}, {});
+  for (int move = 0; move < 2; ++move) {
+    Step();
+    Step();
+    ASSERT_EQ(Partitions()[0].read_replicas_size(), 1);
+    Finish(Partitions()[0].group_id());
+  }
+  Run();
+  EXPECT_THAT(Partitions()[0].replicas(),
+              testing::Each(testing::Property(&kv::v1::ReplicaRef::node_id, testing::Ge(5U))));
+}
+
+TEST_F(RegionalReconcilerTest, AnIncomingReplicaIsRebuiltAlthoughItsRegionIsNoLongerNamed) {
+  Lose(3);
+  Drain(3);
+  Step();
+  const auto incoming = [this] {
+    return ReplicaOn(NodeId(4), Partitions()[0].coming())->incarnation();
+  };
+  const uint64_t damaged = incoming();
+  Alter({{"us", 3}}, {});
+  Sight(4).damaged.insert(damaged);
+  Step();
+  EXPECT_NE(incoming(), damaged);
+}
+
+TEST_F(RegionalReconcilerTest, ADroppedKeyspaceIsKeptWhileItsNewRegionCanTakeADrainedReplica) {
+  Alter({{"us", 3}}, {});
+  ClusterCommand command;
+  command.mutable_drop_keyspace()->set_name("orders");
+  command.mutable_drop_keyspace()->set_keyspace_id(1);
+  command.mutable_drop_keyspace()->set_keep_ms(1000);
+  Apply(command);
+  Drain(3);
+  Drain(4);
+  const ClusterView view(state_, NodeId(1));
+  EXPECT_FALSE(NextEarlyPurge(view, sights_, [](uint64_t /*keyspace*/) { return uint64_t{0}; }));
 }
 
 TEST_F(RegionalReconcilerTest, NoReadReplicaIsDroppedWhileItMayBeTheLastCopy) {

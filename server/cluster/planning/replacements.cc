@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <cstdint>
 #include <map>
-#include <string_view>
 #include <tuple>
 #include <utility>
 
@@ -59,16 +58,13 @@ class MoveChooser {
 
   // With regional quorums, each region that has begun to serve needs one.
   [[nodiscard]] bool HasMajority() const {
-    const auto fit_in = [this](std::string_view region) {
-      return std::ranges::count_if(result_.placement->replicas(), [&](const ReplicaRef& replica) {
-        return nodes_.IsFit(replica) && (region.empty() || nodes_.RegionOf(replica) == region);
-      });
-    };
     if (!HasRegionalQuorums(policy())) {
-      return 2 * fit_in("") > result_.placement->replicas_size();
+      return nodes_.HasMajority(*result_.placement, &NodeConditions::IsFit);
     }
-    return std::ranges::all_of(policy().regions(), [&](const kv::v1::RegionCount& region) {
-      const auto fit = fit_in(region.name());
+    return std::ranges::all_of(policy().regions(), [this](const kv::v1::RegionCount& region) {
+      const auto fit = std::ranges::count_if(result_.placement->replicas(), [&](const auto& each) {
+        return nodes_.IsFit(each) && nodes_.RegionOf(each) == region.name();
+      });
       return fit == 0 || 2 * fit > region.replicas();
     });
   }
@@ -181,6 +177,11 @@ class MoveChooser {
 
   // Moves a replica from a region that has too many to one that has too few.
   void Relocate(const ReplicaNeed& need) {
+    // After a recovery, the sole copies of all partitions would gather on the first new node.
+    if (const auto& replicas = result_.placement->replicas();
+        replicas.size() == 1 && policy().replicas() > 1 && !nodes_.IsDrained(replicas[0])) {
+      return;
+    }
     const std::vector<const ReplicaRef*> surplus = SurplusOf(need);
     for (size_t i = 0; !surplus.empty() && !result_.begin && i < need.lacking.size(); ++i) {
       Try({surplus.front()}, {need.lacking[i]});
@@ -269,18 +270,13 @@ size_t AddedAtOnce(size_t has, size_t places, size_t wanted) {
   return places > 0 && after % 2 == 0 && after < wanted ? places - 1 : places;
 }
 
-std::vector<Replacement> ReplacementsFor(const ClusterState& state,
-                                         const NodeObservations& observed,
-                                         const DiskCapacities& disks) {
-  const NodeConditions nodes(state, observed);
-  const ReplicaNeeds needs =
-      NeedsIn(ReplacementPlanFor(nodes, disks, Avoid::kLostNodes), /*of_read_replicas=*/false);
+std::vector<Replacement> ReplacementsFor(const NodeConditions& nodes, const ClusterNeeds& needs) {
   std::map<uint64_t, const Keyspace*> keyspaces;
-  for (const Keyspace& keyspace : state.keyspaces()) {
+  for (const Keyspace& keyspace : nodes.state().keyspaces()) {
     keyspaces[keyspace.keyspace_id()] = &keyspace;
   }
   std::vector<Replacement> replacements;
-  for (const auto& [place, need] : needs) {
+  for (const auto& [place, need] : needs.replicas) {
     const Keyspace& keyspace = *keyspaces.at(place.first);
     const PartitionPlacement& placement = keyspace.partitions(static_cast<int>(place.second));
     replacements.push_back(MoveChooser(keyspace, placement, nodes).Choose(need));

@@ -44,13 +44,13 @@ struct Replacement {
 
 // Returns an entry for each partition that needs a move, most urgent first. Only moves that can
 // complete are planned, so a waiting partition blocks no other. Each move fits on the disks when
-// taken alone. The pointers are valid as long as `state`.
-[[nodiscard]] std::vector<Replacement> ReplacementsFor(const internal::v1::ClusterState& state,
-                                                       const NodeObservations& observed,
-                                                       const DiskCapacities& disks);
+// taken alone. The pointers are valid as long as the state.
+[[nodiscard]] std::vector<Replacement> ReplacementsFor(const NodeConditions& nodes,
+                                                       const ClusterNeeds& needs);
 [[nodiscard]] inline std::vector<Replacement> ReplacementsFor(
     const internal::v1::ClusterState& state, const NodeObservations& observed) {
-  return ReplacementsFor(state, observed, DiskCapacities(state, observed));
+  const NodeConditions nodes(state, observed);
+  return ReplacementsFor(nodes, NeedsOf(nodes, DiskCapacities(state, observed)));
 }
 
 }  // namespace quorate

@@ -23,18 +23,6 @@ using internal::v1::ClusterState;
 using kv::v1::PartitionPlacement;
 using kv::v1::ReplicaRef;
 
-struct KeyspacePlace {
-  kv::v1::Keyspace* keyspace = nullptr;
-  PartitionPlacement* placement = nullptr;
-};
-
-// Returns nulls for an unknown group and for the meta group.
-KeyspacePlace FindGroup(ClusterState* state, uint64_t group_id) {
-  const GroupPlace place = FindGroupPlace(*state, group_id);
-  return {.keyspace = const_cast<kv::v1::Keyspace*>(place.keyspace),
-          .placement = const_cast<PartitionPlacement*>(place.placement)};
-}
-
 // Owners of a quorum partition come one at a time.
 absl::Status CheckQuorumMove(const BeginMove& begin) {
   return begin.leaving_size() == 1 && begin.to_nodes_size() == 1
@@ -44,7 +32,7 @@ absl::Status CheckQuorumMove(const BeginMove& begin) {
 }
 
 absl::Status RefuseQuorumRecovery(ClusterState* state, uint64_t group_id) {
-  const KeyspacePlace found = FindGroup(state, group_id);
+  const GroupPlace found = FindGroupPlace(*state, group_id);
   if (found.keyspace == nullptr || !IsQuorum(*found.keyspace)) {
     return absl::OkStatus();
   }
@@ -64,7 +52,7 @@ void StorePlacement(ClusterState* state, PartitionPlacement placement) {
     state->set_meta_epoch(placement.epoch());
     return;
   }
-  const KeyspacePlace place = FindGroup(state, placement.group_id());
+  const MutableGroupPlace place = FindGroupPlace(state, placement.group_id());
   SortByRegion(*state, place.keyspace->policy().regions(), &placement);
   *place.placement = std::move(placement);
 }
@@ -149,8 +137,9 @@ bool IsSizeAllowed(const ClusterState& state, const PartitionPlacement& placemen
          after <= std::max(placement.replicas_size(), wanted);
 }
 
-absl::Status CheckComing(const ClusterState& state, const PartitionPlacement& placement,
-                         const BeginMove& begin) {
+// `placement` is `present` without the open move that `begin` replaces, if any.
+absl::Status CheckComing(const ClusterState& state, const PartitionPlacement& present,
+                         const PartitionPlacement& placement, const BeginMove& begin) {
   // A replica may be replaced on its own node if the others form a majority and nothing else
   // changes.
   const bool may_rebuild =
@@ -175,7 +164,7 @@ absl::Status CheckComing(const ClusterState& state, const PartitionPlacement& pl
         ReplicaOn(NodeId(to), placement.read_replicas()) != nullptr) {
       return InvalidField("to_node", fmt::format("node {} holds a replica already", to));
     }
-    if (ReplicaOn(NodeId(to), placement.replicas()) == nullptr) {  // otherwise it is a rebuild
+    if (!HoldsReplica(NodeId(to), present)) {  // otherwise it is a rebuild
       RETURN_IF_ERROR(CheckRegionOfReplica("to_node", state, regions, moved.coming(), to));
     }
   }
@@ -398,7 +387,7 @@ absl::Status ApplyBeginMove(ClusterState* state, const BeginMove& planned) {
   if (!placement) {
     return NoSuchGroup(planned.group_id());
   }
-  const kv::v1::Keyspace* keyspace = FindGroup(state, planned.group_id()).keyspace;
+  const kv::v1::Keyspace* keyspace = FindGroupPlace(state, planned.group_id()).keyspace;
   const bool is_quorum = keyspace != nullptr && IsQuorum(*keyspace);
   if (is_quorum) {
     RETURN_IF_ERROR(CheckQuorumMove(planned));
@@ -414,7 +403,7 @@ absl::Status ApplyBeginMove(ClusterState* state, const BeginMove& planned) {
     return InvalidField("group_id", fmt::format("group {} has a move under way", begin.group_id()));
   }
   RETURN_IF_ERROR(CheckLeaving(base, begin));
-  RETURN_IF_ERROR(CheckComing(*state, base, begin));
+  RETURN_IF_ERROR(CheckComing(*state, *placement, base, begin));
   const uint64_t first_incarnation = state->next_incarnation();
   state->set_next_incarnation(first_incarnation + static_cast<uint64_t>(begin.to_nodes_size()));
   StorePlacement(state, WithMove(base, begin, first_incarnation));
@@ -505,7 +494,7 @@ absl::Status ApplyRecoverPartition(ClusterState* state,
 }
 
 absl::Status ApplyPreferLeader(ClusterState* state, const internal::v1::PreferLeader& prefer) {
-  const PartitionPlacement* const found = FindGroup(state, prefer.group_id()).placement;
+  const PartitionPlacement* const found = FindGroupPlace(state, prefer.group_id()).placement;
   if (found == nullptr) {
     return NoSuchGroup(prefer.group_id());
   }
@@ -528,7 +517,7 @@ absl::Status ApplyPreferLeader(ClusterState* state, const internal::v1::PreferLe
 }
 
 absl::Status ApplyUnpinPartition(ClusterState* state, const internal::v1::UnpinPartition& unpin) {
-  PartitionPlacement* const placement = FindGroup(state, unpin.group_id()).placement;
+  PartitionPlacement* const placement = FindGroupPlace(state, unpin.group_id()).placement;
   if (placement == nullptr) {
     return NoSuchGroup(unpin.group_id());
   }

@@ -102,11 +102,11 @@ bool IsBoundToRegion(const ClusterState& state, NodeId node) {
 
 absl::Status ApplyChangeReadReplica(ClusterState* state,
                                     const internal::v1::ChangeReadReplica& change) {
-  const GroupPlace place = FindGroupPlace(*state, change.group_id());
+  const MutableGroupPlace place = FindGroupPlace(state, change.group_id());
   if (place.placement == nullptr) {
     return absl::OkStatus();  // its keyspace is gone
   }
-  auto& placement = const_cast<PartitionPlacement&>(*place.placement);
+  PartitionPlacement& placement = *place.placement;
   auto& read_replicas = *placement.mutable_read_replicas();
   const NodeId to(change.to_node());
   const auto leaving = std::ranges::find(read_replicas, change.leaving(), &ReplicaRef::incarnation);

@@ -85,9 +85,8 @@ bool TakesHints(const ClusterView* view, uint64_t group, uint64_t placement_epoc
   }
   const ClusterView::Group found = view->group(group);
   return found.placement != nullptr && IsSloppy(found.keyspace->policy()) &&
-         (found.keyspace->policy().regions().empty() ||
-          ReplicasIn(found.keyspace->policy().regions(),
-                     RegionOfNode(view->state(), view->self().value())) != 0) &&
+         AllowsRegion(found.keyspace->policy(),
+                      RegionOfNode(view->state(), view->self().value())) &&
          placement_epoch >= found.placement->epoch();
 }
 

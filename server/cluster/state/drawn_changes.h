@@ -26,8 +26,8 @@ class DrawnChanges {
   void DrawHiding(const kv::v1::Keyspace& keyspace, internal::v1::ClusterCommand* command);
   void DrawCopyStep(const kv::v1::Keyspace& keyspace, internal::v1::ClusterCommand* command);
   void DrawPolicyChange(const kv::v1::Keyspace& keyspace, internal::v1::ClusterCommand* command);
-  // Of the partition, or of the meta group.
   void DrawRegions(kv::v1::RegionChange* change);
+  // Of the partition, or of the meta group.
   void DrawMove(const kv::v1::PartitionPlacement& placement, internal::v1::ClusterCommand* command);
   [[nodiscard]] uint64_t Below(uint64_t bound) { return UniformBelow(random_, bound); }
   [[nodiscard]] uint64_t AnyNode() { return 1 + Below(static_cast<uint64_t>(state_.nodes_size())); }

@@ -262,16 +262,8 @@ uint32_t OwnersIn(kv::v1::QuorumSize size, uint32_t replicas) {
 }
 
 uint32_t FewestOwnersIn(kv::v1::QuorumSize size, const KeyspacePolicy& policy) {
-  if (!IsRegional(size)) {
-    return OwnersIn(size, policy.replicas());
-  }
-  uint32_t local = policy.replicas();
-  uint32_t each = 0;
-  for (const kv::v1::RegionCount& region : policy.regions()) {
-    local = std::min(local, (region.replicas() / 2) + 1);
-    each += (region.replicas() / 2) + 1;
-  }
-  return size == kv::v1::QUORUM_SIZE_LOCAL ? local : each;
+  return IsRegional(size) ? RegionalOwnersIn(size, policy.regions())
+                          : OwnersIn(size, policy.replicas());
 }
 
 absl::Status CheckRaftReplicas(uint32_t replicas) {

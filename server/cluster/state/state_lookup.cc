@@ -72,6 +72,18 @@ bool HoldsReplica(NodeId node_id, const PartitionPlacement& placement) {
          ReplicaOn(node_id, placement.read_replicas()) != nullptr;
 }
 
+std::vector<NodeId> NodesThatServe(const PartitionPlacement& placement, bool weak_read) {
+  std::vector<NodeId> nodes;
+  nodes.reserve(static_cast<size_t>(placement.replicas_size()));
+  for (const ReplicaRef& replica : placement.replicas()) {
+    nodes.emplace_back(replica.node_id());
+  }
+  for (int i = 0; weak_read && i < placement.read_replicas_size(); ++i) {
+    nodes.emplace_back(placement.read_replicas(i).node_id());
+  }
+  return nodes;
+}
+
 std::string_view RegionOfNode(const ClusterState& state, uint64_t node_id) {
   const auto* const record = FindNode(state, NodeId(node_id));
   return record == nullptr ? std::string_view() : RegionOfZone(record->node().zone());
@@ -91,6 +103,12 @@ GroupPlace FindGroupPlace(const ClusterState& state, uint64_t group_id) {
     }
   }
   return {};
+}
+
+MutableGroupPlace FindGroupPlace(ClusterState* state, uint64_t group_id) {
+  const GroupPlace place = FindGroupPlace(*state, group_id);
+  return {.keyspace = const_cast<kv::v1::Keyspace*>(place.keyspace),
+          .placement = const_cast<PartitionPlacement*>(place.placement)};
 }
 
 std::optional<PartitionPlacement> PlacementOf(const ClusterState& state, uint64_t group_id) {

@@ -6,6 +6,7 @@
 #include <map>
 #include <optional>
 #include <string_view>
+#include <vector>
 
 #include "internal/v1/cluster_state.pb.h"
 #include "proto/keyspace_settings.h"
@@ -35,6 +36,9 @@ inline constexpr GroupId kMetaGroup{0};
     NodeId node_id, const google::protobuf::RepeatedPtrField<kv::v1::ReplicaRef>& replicas);
 // Returns whether the node has a current, incoming or read replica of the partition.
 [[nodiscard]] bool HoldsReplica(NodeId node_id, const kv::v1::PartitionPlacement& placement);
+// Returns the nodes of the current replicas, and for a weak read then those of the read replicas.
+[[nodiscard]] std::vector<NodeId> NodesThatServe(const kv::v1::PartitionPlacement& placement,
+                                                 bool weak_read);
 // Returns an empty name for an unknown node. The result is valid until the state changes.
 [[nodiscard]] std::string_view RegionOfNode(const internal::v1::ClusterState& state,
                                             uint64_t node_id);
@@ -47,6 +51,13 @@ struct GroupPlace {
 };
 [[nodiscard]] GroupPlace FindGroupPlace(const internal::v1::ClusterState& state, uint64_t group_id);
 
+// The same, for a state that is being changed.
+struct MutableGroupPlace {
+  kv::v1::Keyspace* keyspace = nullptr;
+  kv::v1::PartitionPlacement* placement = nullptr;
+};
+[[nodiscard]] MutableGroupPlace FindGroupPlace(internal::v1::ClusterState* state,
+                                               uint64_t group_id);
 // Returns the placement of any group, including the meta group, or nullopt if it does not exist.
 [[nodiscard]] std::optional<kv::v1::PartitionPlacement> PlacementOf(
     const internal::v1::ClusterState& state, uint64_t group_id);

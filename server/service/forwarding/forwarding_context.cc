@@ -10,19 +10,18 @@
 #include "proto/error_detail.h"
 #include "server/cluster/state/cluster_state.h"
 #include "server/cluster/state/keyspace_policy.h"
+#include "server/cluster/state/state_lookup.h"
 #include "server/replication/feature_level.h"
 
 namespace quorate {
 namespace {
 
 // While a move is under way, either side may lead.
-std::vector<NodeId> NodesThatMayLead(const kv::v1::PartitionPlacement& placement) {
-  std::vector<NodeId> nodes;
-  for (const auto* replicas : {&placement.replicas(), &placement.coming()}) {
-    for (const kv::v1::ReplicaRef& replica : *replicas) {
-      if (std::find(nodes.begin(), nodes.end(), NodeId(replica.node_id())) == nodes.end()) {
-        nodes.emplace_back(replica.node_id());
-      }
+std::vector<NodeId> WithIncoming(std::vector<NodeId> nodes,
+                                 const kv::v1::PartitionPlacement& placement) {
+  for (const kv::v1::ReplicaRef& replica : placement.coming()) {
+    if (std::ranges::count(nodes, NodeId(replica.node_id())) == 0) {
+      nodes.emplace_back(replica.node_id());
     }
   }
   return nodes;
@@ -63,14 +62,10 @@ LeaderSearch::Step ForwardingContext::Next(const Destination& destination, Leade
   if (const NodeId leader = LeaderNamedIn(search->refusal()); !leader.IsZero()) {
     named.store(leader.value(), std::memory_order_relaxed);
   }
-  std::vector<NodeId> nodes = NodesThatMayLead(*destination.placement);
+  std::vector<NodeId> nodes = NodesThatServe(*destination.placement, any_replica);
   // Incoming replicas stay last for a read, since they may be far behind.
-  auto current =
-      std::min(nodes.size(), static_cast<size_t>(destination.placement->replicas_size()));
-  for (int i = 0; any_replica && i < destination.placement->read_replicas_size(); ++i) {
-    nodes.emplace(nodes.begin() + static_cast<ptrdiff_t>(current++),
-                  destination.placement->read_replicas(i).node_id());
-  }
+  const size_t current = nodes.size();
+  nodes = WithIncoming(std::move(nodes), *destination.placement);
   const auto preferred = std::span(nodes).first(any_replica ? current : nodes.size());
   std::ranges::rotate(preferred,
                       std::ranges::find(preferred, NodeId(named.load(std::memory_order_relaxed))));
@@ -84,7 +79,9 @@ LeaderSearch::Step ForwardingContext::Next(const Destination& destination, Leade
 absl::Status ForwardingContext::NotFound(const Destination& destination,
                                          const LeaderSearch& search) const {
   std::string silent;
-  for (const NodeId node : NodesThatMayLead(*destination.placement)) {
+  const kv::v1::PartitionPlacement& placement = *destination.placement;
+  for (const NodeId node :
+       WithIncoming(NodesThatServe(placement, /*weak_read=*/false), placement)) {
     if (!parts_.client->Reaches(node)) {
       silent += fmt::format("; node {} is out of reach", node.value());
     }
