@@ -1,5 +1,6 @@
 #include "server/quorum/operation_parts.h"
 #include "server/exchange/request_sampler.h"
+#include "server/quorum/hybrid_clock.h"
 #include "server/quorum/owner_client.h"
 #include "server/replication/no_space.h"
 
@@ -55,11 +56,15 @@ void SendToOtherRegions(const QuorumContext& context, const QuorumPartition& par
     if (!context.owners->SeemsAlive(owner.node)) {
       continue;
     }
-    // It has no wall_us: a second node has checked the clock, and a slow link must not fail it.
+    // It has no wall_us, which a slow link would fail. A second owner has checked the clock of a
+    // write with a ttl, and siblings have no ttl.
     internal::v1::OwnerRequest request = MergeOf(value, version);
     request.set_owner(owner.replica.value());
     request.set_group_id(partition.group);
     request.set_placement_epoch(partition.placement_epoch);
+    // The writes of two regions meet only here, and owners count the conflicts of fresh ones.
+    request.set_fresh_stamp(!value.siblings &&
+                            !IsTooFarAhead(version.stamp(), context.clock->WallNow()));
     request.set_sample(partition.sample);
     Callback<internal::v1::OwnerAnswer> done = [](const auto& /*answer*/) {};
     if (partition.sample != 0) {
@@ -78,11 +83,14 @@ absl::Status CheckOwnersHaveRoom(const QuorumContext& context, const QuorumParti
   };
   // `local` writes would use up the space that a full region keeps for its deletes.
   for (const QuorumPartition::Owner& other : partition.others) {
+    if (!is_full(other)) {
+      continue;
+    }
     int surplus_with_room = 0;
     for (const QuorumPartition::Owner& each : partition.others) {
       surplus_with_room += (each.sets & other.sets) == 0 ? 0 : is_full(each) ? -1 : 1;
     }
-    if (surplus_with_room <= 0 && is_full(other)) {
+    if (surplus_with_room <= 0) {
       return NoSpaceError(other.node, nodes.DiskOf(other.node).lasting);
     }
   }

@@ -102,7 +102,7 @@ OwnerAnswer AnswerOf(absl::StatusOr<WriteAnswer> written) {
   OwnerAnswer answer;
   if (written->result.too_many_siblings()) {
     answer = RefusalOf(
-        MakeError(kv::v1::REASON_TOO_MANY_SIBLINGS, kv::v1::OUTCOME_NOT_DONE, "too many siblings"));
+        MakeError(kv::v1::REASON_TOO_MANY_SIBLINGS, kv::v1::OUTCOME_NOT_DONE, kTooManySiblings));
     answer.set_out(true);
     return answer;
   }

@@ -18,6 +18,9 @@ struct OwnerMemory {
   RecentMerges* merges = nullptr;    // keeps duplicate writes out of the log
 };
 
+// Only this message tells that refusal from one for a full disk. Released nodes send it too.
+inline constexpr char kTooManySiblings[] = "too many siblings";
+
 // Returns a refusal that the coordinator may retry.
 [[nodiscard]] internal::v1::OwnerAnswer RefusedFor(absl::StatusCode code, const char* why);
 

@@ -375,12 +375,15 @@ void OwnerRound::OnAnswer(size_t index, absl::StatusOr<OwnerAnswer> answer) {
     again = RecordAnswer(index, std::move(answer));
     progress_[index].open = again.has_value();
     served = replies_[index].answer.has_value();
-    if (options_.needed == 1 && options_.request.has_merge()) {
-      for (OwnerReply& reply : replies_) {
-        reply.missed = !reply.answer && !IsReached(reply.owner);
-      }
-    }
     enough = served && IsEnough();
+    // A write that has met newer versions must not wait for owners that cannot take it.
+    if (!enough && options_.request.has_merge() &&
+        std::cmp_greater_equal(std::ranges::count_if(replies_, HasAnswered), options_.needed)) {
+      for (OwnerReply& reply : replies_) {
+        reply.missed = !reply.answer && (reply.out || reply.unfit || !IsReached(reply.owner));
+      }
+      enough = IsEnough();
+    }
     hopeless = !enough && IsHopeless();
   }
   if (served && options_.self_last && enough) {

@@ -31,7 +31,7 @@ struct OwnerReply {
   bool out = false;
   // It is reachable but cannot serve, because it is damaged or, for a write, still starting.
   bool unfit = false;
-  // It has not answered and its node seems dead. Set only for writes that need one answer.
+  // It has not answered a write, and is out, unfit or seems dead.
   bool missed = false;
   // Set for a stand-in (sloppy keyspaces): the index of the owner that it replaces.
   std::optional<size_t> stands_in_for{};

@@ -9,6 +9,22 @@
 namespace quorate::testing {
 namespace {
 
+TEST_F(CoordinatorTest, AWriteThatMeetsANewerOneDoesNotWaitForAnOwnerThatCannotTakeIt) {
+  WallMicros ahead = 0;
+  for (const Owner& third :
+       {Owner{.values = {}, .silent = true, .alive = false},
+        Owner{.values = {}, .refuses = true, .way = std::chrono::milliseconds(9)}}) {
+    ahead += 60'000'000;
+    OwnerOn(1) = {};
+    OwnerOn(2).values["k"].set_version(
+        Version::Make(1, StampFromMicros(time_.WallNow() + ahead), 9).ToBytes());
+    OwnerOn(3) = third;
+    const auto written = Write("mine");
+    ASSERT_TRUE(written.ok()) << written.status();
+    EXPECT_EQ(ValueOn(2), "mine");
+  }
+}
+
 // One answer is enough, and no other node has taken a stamp of the coordinator's clock yet.
 class LoneOwnerTest : public CoordinatorTest {
  protected:

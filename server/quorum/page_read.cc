@@ -19,6 +19,10 @@ namespace quorate {
 namespace {
 
 constexpr Duration kPageTimeout = std::chrono::seconds(1);
+// A distant owner gets this many round trips on top, and as many more with each retry. Otherwise
+// the pages of a slow link would all be late, each behind the one before.
+constexpr int64_t kPageRoundTrips = 16;
+constexpr uint64_t kPageTimeoutStepsMax = 8;
 constexpr Duration kPageRetryDelay = std::chrono::milliseconds(50);
 
 absl::Status UniteSiblings(const kv::v1::ScanEntry& other, kv::v1::ScanEntry* entry) {
@@ -157,7 +161,6 @@ std::vector<PageRead::Answered> PageRead::TargetsOf(const QuorumPartition& parti
 }
 
 void PageRead::Ask() {
-  const MonotonicTime until = std::min(deadline_, context_->clock->Now() + kPageTimeout);
   uint64_t round = 0;
   QuorumPartition partition;
   std::vector<Answered> row;
@@ -184,8 +187,12 @@ void PageRead::Ask() {
     Finish(TooFewAlive(partition, alive, partition.read_quorum, /*write=*/false));
     return;
   }
+  const auto round_trips =
+      kPageRoundTrips * static_cast<int64_t>(std::min(round, kPageTimeoutStepsMax));
   for (size_t index = 0; index < row.size(); ++index) {
     if (!row[index].silent) {
+      const Duration way = round_trips * context_->owners->round_trips().To(row[index].owner.node);
+      const MonotonicTime until = std::min(deadline_, context_->clock->Now() + kPageTimeout + way);
       context_->owners->AskPage(
           partition, row[index].owner, query_, until,
           [self = shared_from_this(), round, index](absl::StatusOr<PageAnswer> page) {

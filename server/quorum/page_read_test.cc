@@ -195,6 +195,27 @@ TEST_F(PageReadTest, StandInsDoNotReplaceAnOwnerThatIsBusy) {
   EXPECT_EQ(page->entries.size(), 1U);
 }
 
+TEST_F(PageReadTest, ADistantOwnerGetsMoreTimeForItsPage) {
+  struct DistantOwners : fakes::FakeOwnerClient {
+    [[nodiscard]] const RoundTrips& round_trips() const override { return trips; }
+    RoundTrips trips;
+  } distant;
+  for (const QuorumPartition::Owner& owner : partition_.owners) {
+    distant.trips.Record(owner.node, std::chrono::milliseconds(60));
+  }
+  distant.seems_alive = context_.seems_alive;
+  distant.ask_page = [this](const QuorumPartition&, const QuorumPartition::Owner&, const PageQuery&,
+                            MonotonicTime until, Callback<PageAnswer> done) {
+    const MonotonicTime arrival = time_.Now() + std::chrono::milliseconds(1500);
+    loop_.PostAt(std::min(arrival, until),
+                 [is_late = arrival > until, reply = std::move(done)]() mutable {
+                   is_late ? reply(absl::DeadlineExceededError("late")) : reply(PageAnswer());
+                 });
+  };
+  context_.owners = &distant;
+  EXPECT_EQ(Read().status(), absl::OkStatus());
+}
+
 TEST_F(PageReadTest, StandInsReplaceADamagedOwnerAtOnce) {
   partition_.sloppy = true;
   stand_ins_ = {NodeId(4), NodeId(5)};

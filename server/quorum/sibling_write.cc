@@ -5,6 +5,7 @@
 
 #include "fmt/format.h"
 #include "proto/error_detail.h"
+#include "server/quorum/owner.h"
 #include "server/quorum/owner_client.h"
 #include "server/quorum/owner_round.h"
 #include "server/storage/byte_codec.h"
@@ -107,7 +108,7 @@ void SiblingWrite::OnPlaced(absl::StatusOr<internal::v1::OwnerAnswer> answer) {
     Spread();
     return;
   }
-  if (answer.ok() && answer->out()) {
+  if (answer.ok() && answer->message() == kTooManySiblings) {
     if (maybe_placed_) {  // the first request may still be in flight
       Fail({}, /*may_be_stored=*/true);
       return;

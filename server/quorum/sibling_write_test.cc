@@ -35,6 +35,7 @@ class SiblingWriteTest : public ::testing::Test {
     int deaf_for = 0;      // so many questions are answered, but nobody hears it
     bool refuses = false;  // for the time being
     bool full = false;
+    bool disk_full = false;
   };
 
   SiblingWriteTest() {
@@ -54,7 +55,8 @@ class SiblingWriteTest : public ::testing::Test {
     OwnerAnswer answer;
     if (owner.refuses) {
       answer.set_code(static_cast<int>(absl::StatusCode::kUnavailable));
-    } else if (owner.full) {
+    } else if (owner.full || owner.disk_full) {
+      answer.set_message(owner.full ? "too many siblings" : "no room");
       answer.set_code(static_cast<int>(absl::StatusCode::kResourceExhausted));
       answer.set_out(true);
     } else {
@@ -153,6 +155,12 @@ TEST_F(SiblingWriteTest, ARefusalForGoodIsDefiniteWhereNothingWasSilentBefore) {
   EXPECT_EQ(ReasonOf(Write("a").status()), kv::v1::REASON_TOO_MANY_SIBLINGS);
   owners_[NodeId(1)].deaf_for = 1;
   EXPECT_EQ(OutcomeOf(Write("b").status()), kv::v1::OUTCOME_UNKNOWN);
+}
+
+TEST_F(SiblingWriteTest, AnotherOwnerPlacesWhatDoesNotFitOnOne) {
+  owners_[NodeId(1)].disk_full = true;
+  EXPECT_EQ(Write("a").status(), absl::OkStatus());
+  EXPECT_EQ(PlacesOf("a"), 1u);
 }
 
 TEST_F(SiblingWriteTest, AnotherOwnerPlacesWhatOneRefuses) {

@@ -82,7 +82,6 @@ WriteVerdict JudgeWrite(const OwnerReplies& replies, const Version& version, siz
     });
   };
   const size_t may_take = QuorumPartition::CountLeast(replies, [&](const OwnerReply& reply) {
-    // A lone owner that has something newer would wait for the lost ones until the deadline.
     return !reply.stands_in_for && !reply.missed && !has_newer(reply) && !stand_in_has_newer(reply);
   });
   if (newer_counts || may_take >= write_quorum) {
