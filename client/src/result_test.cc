@@ -189,6 +189,13 @@ TEST(ExplainTest, TellsWhatAChangeGainsAndLoses) {
   const ChangeExplanation any = ExplainChange({}, {.read = ReadMode::kAny});
   EXPECT_THAT(any.gained, ElementsAre("reads go on where 1 of 3 replicas can be reached"));
   EXPECT_EQ(any.lost.size(), 4u);
+
+  Policy local = quorum;
+  local.replicas = 6;
+  local.regions = {{"eu", 3}, {"us", 3}};
+  local.read_quorum = local.write_quorum = QuorumSize::kLocal;
+  EXPECT_THAT(ExplainChange(quorum, local).gained,
+              Contains("reads go on where most replicas of the client's region can be reached"));
 }
 
 }  // namespace

@@ -56,17 +56,24 @@ export interface Policy {
   conflict?: "lww" | "siblings";
   ttlMs?: number;
   changesMs?: number;
-  /** The replicas in each region, like `{ eu: 2, us: 1 }`. The first is the home. */
-  regions?: Readonly<Record<string, number>>;
-  readReplicas?: Readonly<Record<string, number>>;
+  /** The first is the home. */
+  regions?: RegionCounts;
+  readReplicas?: RegionCounts;
 }
+
+/** The replicas in each region, like `{ eu: 2, us: 1 }`. Names such as "1" keep their order only in a Map. */
+type RegionCounts = Readonly<Record<string, number>> | ReadonlyMap<string, number>;
 
 function regionCounts(name: string, counts: unknown): Fields[] {
   const isObject = typeof counts === "object" && counts !== null && !(Symbol.iterator in counts);
-  if (!isObject || Object.values(counts).some((replicas) => replicas !== Number(replicas) >>> 0)) {
+  const entries: unknown[][] | null = isObject ? Object.entries(counts) : counts instanceof Map ? [...counts] : null;
+  if (!entries?.every(([region, replicas]) => typeof region === "string" && replicas === Number(replicas) >>> 0)) {
     throw new TypeError(`${name} must be like { eu: 2, us: 1 }, not ${inspect(counts)}`);
   }
-  return Object.entries(counts).map(([region, replicas]) => ({ name: region, replicas }));
+  if (isObject && entries.length > 1 && /^\d+$/.test(String(entries[0]?.[0]))) {
+    throw new TypeError(`${name} must be a Map here, since an object sorts names that are numbers: ${inspect(counts)}`);
+  }
+  return entries.map(([region, replicas]) => ({ name: region, replicas }));
 }
 
 function policyFields(policy: Policy): Fields {

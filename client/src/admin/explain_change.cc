@@ -32,6 +32,14 @@ std::string WhereStored(const Policy& policy) {
                      RegionsText(policy.read_replicas), policy.regions.front().name);
 }
 
+std::string WhereReached(QuorumSize size, uint32_t needed, uint32_t replicas) {
+  return fmt::format("where {} can be reached",
+                     size == QuorumSize::kLocal ? "most replicas of the client's region"
+                     : size == QuorumSize::kEach
+                         ? "most replicas of each region"
+                         : fmt::format("{} of {} replicas", needed, replicas));
+}
+
 // Each guarantee's strength (0 means none) and description, in the same order for all policies.
 std::vector<std::pair<uint64_t, std::string>> PromisesOf(const Policy& policy) {
   const uint32_t replicas = ReplicasOf(policy);
@@ -68,10 +76,9 @@ std::vector<std::pair<uint64_t, std::string>> PromisesOf(const Policy& policy) {
       {quorum || policy.lease == LeaseUse::kOff ? 1 : 0, "reads do not trust clocks"},
       {write - 1, fmt::format("an acknowledged write survives the loss of {} disk{}", write - 1,
                               write == 2 ? "" : "s")},
-      {replicas - reached,
-       fmt::format("reads go on where {} of {} replicas can be reached", reached, replicas)},
-      {replicas - taken, fmt::format("writes go on where {} of {} replicas can be reached{}", taken,
-                                     replicas, sloppy ? ", or other nodes in their place" : "")},
+      {replicas - reached, "reads go on " + WhereReached(policy.read_quorum, reached, replicas)},
+      {replicas - taken, "writes go on " + WhereReached(policy.write_quorum, taken, replicas) +
+                             (sloppy ? ", or other nodes in their place" : "")},
       {fsync ? 1 : 0, "an acknowledged write survives power loss of all machines at once"},
       {bytes, fmt::format("values may have {} bytes", bytes)},
       PromiseToKeep(policy),
@@ -87,23 +94,6 @@ std::vector<std::pair<uint64_t, std::string>> PromisesOf(const Policy& policy) {
 }
 
 }  // namespace
-
-uint32_t OwnersIn(QuorumSize size, const Policy& policy) {
-  const uint32_t replicas = ReplicasOf(policy);
-  if (size >= QuorumSize::kLocal) {
-    uint32_t local = replicas;
-    uint32_t each = 0;
-    for (const RegionCount& region : policy.regions) {
-      local = std::min(local, (region.replicas / 2) + 1);
-      each += (region.replicas / 2) + 1;
-    }
-    return size == QuorumSize::kLocal ? local : each;
-  }
-  if (size == QuorumSize::kDefault || size == QuorumSize::kQuorum) {
-    return replicas / 2 + 1;
-  }
-  return size == QuorumSize::kAll ? replicas : static_cast<uint32_t>(size);
-}
 
 bool ReadsSeeAllWrites(const Policy& policy) {
   if (policy.replication != Replication::kQuorum) {
@@ -126,6 +116,9 @@ ChangeExplanation ExplainChange(const Policy& from, const Policy& to) {
   const auto after = PromisesOf(to);
   ChangeExplanation change;
   for (size_t i = 0; i < before.size(); ++i) {
+    if (after[i].second == before[i].second && after[i].first != 0 && before[i].first != 0) {
+      continue;  // a quorum by region keeps its description with other numbers of replicas
+    }
     if (after[i].first > before[i].first) {
       change.gained.push_back(after[i].second);
     } else if (after[i].first < before[i].first) {

@@ -79,6 +79,17 @@ uint32_t ReplicasOf(const Policy& policy) {
                                 : static_cast<uint32_t>(SumOf(WireOf(policy.regions)));
 }
 
+uint32_t OwnersIn(QuorumSize size, const Policy& policy) {
+  if (size >= QuorumSize::kLocal) {
+    return RegionalOwnersIn(static_cast<kv::v1::QuorumSize>(size), WireOf(policy.regions));
+  }
+  const uint32_t replicas = ReplicasOf(policy);
+  if (size == QuorumSize::kDefault || size == QuorumSize::kQuorum) {
+    return replicas / 2 + 1;
+  }
+  return size == QuorumSize::kAll ? replicas : static_cast<uint32_t>(size);
+}
+
 std::string RegionsText(const std::vector<RegionCount>& regions) {
   return quorate::RegionsText(WireOf(regions));
 }

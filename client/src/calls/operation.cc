@@ -151,7 +151,39 @@ void Operation::Step() {
   if (route_.nearest) {
     parts_->refresher->Probe(route_, target->node_id, now);
   }
-  SendTo(*target, now);
+  if (!spec_.repeatable && !too_few_owners_.ok()) {
+    SendIfAlive(*target, now);
+  } else {
+    SendTo(*target, now);
+  }
+}
+
+void Operation::SendIfAlive(const Target& target, MonotonicTime asked) {
+  const MonotonicTime until = std::min(spec_.deadline, asked + kDistanceProbeTimeout);
+  const uint64_t ticket = parts_->wait_list->Park(
+      until,
+      [self = shared_from_this(), target, asked](const absl::Status& status) {
+        const MonotonicTime now = self->parts_->clock->Now();
+        if (now >= self->spec_.deadline) {
+          self->EndAtDeadline();
+        } else if (status.ok() || ReasonOf(status) != kv::v1::REASON_UNSPECIFIED) {
+          self->SendTo(target, now);
+        } else {
+          self->parts_->router->NoteNoAnswer(target.address, asked, now);
+          self->tried_.push_back(target.address);
+          self->Step();
+        }
+      },
+      absl::DeadlineExceededError("no answer in time"));
+  if (ticket == 0) {
+    EndCancelled();
+    return;
+  }
+  parts_->transport->Call(
+      target.address, ProbeRequest(), until,
+      [parts = parts_, ticket](const absl::StatusOr<kv::v1::GetClusterStateResponse>& answer) {
+        parts->wait_list->Wake(ticket, answer.status());
+      });
 }
 
 std::optional<Target> Operation::Pick(const Tried& tried, MonotonicTime now) const {

@@ -241,6 +241,9 @@ class Operation : public std::enable_shared_from_this<Operation> {
   // Returns false if the operation has to be routed after all.
   [[nodiscard]] bool SendUnrouted(MonotonicTime now);
   void SendTo(const Target& target, MonotonicTime now);
+  // Probes the target first. Once a node has reported too few owners, the next may well be dead,
+  // and a write that cannot be repeated would wait there until its deadline and end as unknown.
+  void SendIfAlive(const Target& target, MonotonicTime asked);
   void OnFailure(const Target& target, const absl::Status& status);
   void NoteRoundTrip(const Target& target);
   // Keeps the failure that explains best why the call has not succeeded.

@@ -193,6 +193,20 @@ TEST_F(ReplicaReadTest, WhereAllKnowOfTooFewOwnersItIsRefusedAtOnce) {
       << "who is silent can not be reached";
 }
 
+TEST_F(ReplicaReadTest, AWriteRefusedForTooFewOwnersIsNotSentToADeadOne) {
+  replication_ = kv::v1::REPLICATION_QUORUM;
+  transport_.state = [this](const std::string& address, const auto&) {
+    return Behaviour<kv::v1::GetClusterStateResponse>{.answer = State(), .silent = address == "n2"};
+  };
+  transport_.put = [](const std::string& address, const kv::v1::PutRequest&) {
+    return Behaviour<kv::v1::PutResponse>{.answer = TooFewOwners(true), .silent = address == "n2"};
+  };
+  const WriteResult refused = Put();
+  EXPECT_EQ(refused.outcome, Outcome::kNotDone);
+  EXPECT_EQ(refused.status.message(), "needs 2 of 3 owners, 1 can be reached");
+  EXPECT_EQ(refused.attempts, 2);
+}
+
 // Method: owners do not answer in time, or refuse for the moment, and a second later they serve.
 TEST_F(ReplicaReadTest, TooFewOwnersThatWereFoundOutLaterMayPass) {
   replication_ = kv::v1::REPLICATION_QUORUM;

@@ -85,14 +85,17 @@ void Refresher::Hedge(uint64_t turn) {
   AskNext(std::move(progress));
 }
 
+kv::v1::GetClusterStateRequest ProbeRequest() {
+  kv::v1::GetClusterStateRequest request;
+  request.set_known_epoch(UINT64_MAX);
+  request.set_named_only(true);
+  return request;
+}
+
 void Refresher::Probe(const Route& route, uint64_t chosen, MonotonicTime now) {
   for (const Target& target : router_->TakeProbes(route, chosen, now)) {
-    // Any user may send this, it uses the connection of requests, and its answer is empty.
-    kv::v1::GetClusterStateRequest request;
-    request.set_known_epoch(UINT64_MAX);
-    request.set_named_only(true);
     const MonotonicTime asked = clock_->Now();
-    transport_->Call(target.address, request, asked + kDistanceProbeTimeout,
+    transport_->Call(target.address, ProbeRequest(), asked + kDistanceProbeTimeout,
                      [self = shared_from_this(), target,
                       asked](const absl::StatusOr<kv::v1::GetClusterStateResponse>& answer) {
                        const bool answered =

@@ -17,6 +17,9 @@
 
 namespace quorate::client {
 
+// Any user may send this, it uses the connection of requests, and its answer is empty.
+[[nodiscard]] kv::v1::GetClusterStateRequest ProbeRequest();
+
 // Asks nodes in turn for the cluster state until one responds. A request names only the keyspaces
 // that callers wait for, since a client uses few of a large cluster's. One request runs at a time:
 // a new caller shares it if it covers the caller's keyspace, or else waits for the next. Each
