@@ -89,6 +89,8 @@ class PolicyTest(ClusterTest):
         told = self.alter("--read", "any", "--dry-run")
         self.assertIn("keys are linearizable", told["lost"])
         self.assertFalse(told["changed"])
+        shown = self.cluster.kvctl_again("keyspace", "alter", "carts", "--read", "any", "--dry-run", output="table")
+        self.assertIn("unchanged (dry run)", shown.output)
         for form in ("table", "csv", "plain"):
             self.assert_code(DONE, self.cluster.kvctl_again("keyspace", "alter", "carts", "--read", "any",
                                                             "--wait", output=form))

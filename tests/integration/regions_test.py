@@ -24,6 +24,8 @@ with quorate.connect(os.environ["KVCTL_ENDPOINTS"], region="us", timeout=100) as
 NODE = """
 const client = require(process.argv[1]).connect(process.env.KVCTL_ENDPOINTS, { region: "us", timeoutMs: 100_000 });
 (async () => {
+  await require("node:assert").rejects(client.createKeyspace("js", { regions: { eu: 2, 1: 1 } }), /must be a Map/);
+  await client.createKeyspace("map", { partitions: 1, regions: new Map([["us", 1], ["ap", 2]]) });
   await client.createKeyspace("js", { partitions: 1, replication: "quorum", regions: { ap: 2, us: 2 },
                                       conflict: "siblings", readQuorum: "local", writeQuorum: "local" });
   const keys = client.keyspace("js");
@@ -78,6 +80,7 @@ class RegionsTest(ClusterTest):
                               ("js", ["node", "-e", NODE, os.path.join(cluster.TREE, "client/node")])):
             self.assertEqual(subprocess.check_output(command, env=environment, text=True, timeout=PATIENCE_S), "us 1\n")
             self.assertEqual(self.kvctl("keyspace", "describe", name)["regions"], "ap=2,us=2")
+        self.assertEqual(self.kvctl("keyspace", "describe", "map")["regions"], "us=1,ap=2")
 
     def test_staleness_and_tune_answer_for_each_region(self):
         def curves():
@@ -120,6 +123,10 @@ class HttpTest(ClusterTest):
         self.assertEqual(counted_region(2, "GET", "&region=us"), "us")
         self.assertEqual(counted_region(1, "PUT", ""), "eu")
         self.assertIsNone(counted_region(1, "GET", "&quorum=each"))
+        for node in nodes.nodes[1::2]:
+            node.kill()
+        self.assert_code(DONE, nodes.kvctl_again("scan", "carts"))
+        self.assert_code(CANNOT_SERVE, nodes.kvctl("scan", "carts", "--quorum", "each"))
 
 
 if __name__ == "__main__":

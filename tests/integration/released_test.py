@@ -421,6 +421,8 @@ class ThirdReleasedTest(SecondReleasedTest):
             self.repartition(OLD, 2)
 
     def assert_repartitioning_while_mixed(self):
+        refused = self.kvctl(NEW, "keyspace", "alter", "raft", "--partitions", "4", "--regions", "eu=3", code=REFUSED)
+        self.assertIn("knows no regions", refused.errors)
         self.repartition(NEW, 4)
 
     def repartition(self, version, partitions):

@@ -36,7 +36,8 @@ HttpAnswer PageFor(const HttpHead& head, const HttpConnection& connection,
   }
   if (path == "/readyz") {
     NodeReadiness readiness = sources.readiness();
-    if (head.target == "/readyz?local") {
+    if (head.target == "/readyz?local" || head.target == "/readyz?local=1" ||
+        head.target == "/readyz?local=true") {
       std::erase_if(readiness.causes, [](const auto& cause) { return cause.is_lost_contact; });
     }
     return ReadinessPage(readiness, "ready", "not ready");

@@ -56,6 +56,7 @@ TEST(HttpServerTest, TellsHealthReadinessAndMetrics) {
   EXPECT_EQ(std::string(CheckReadyOverHttp(address).message()),
             "not ready: no cluster yet; run it\nnot ready: no disk");
   EXPECT_EQ(client.Get("/readyz?local")->body, "not ready: no disk\n");
+  EXPECT_EQ(client.Get("/readyz?local=1")->body, "not ready: no disk\n");
   ready = true;
   EXPECT_EQ(client.Get("/readyz")->status, 200);
   EXPECT_TRUE(CheckReadyOverHttp(address).ok());

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <iterator>
 #include <set>
 #include <string>
 #include <utility>
@@ -233,10 +234,13 @@ class DisasterRecovery {
         if (best != nullptr && HasUserData(keyspace)) {
           MarkForRemoval(partition);
         }
+        // A silent read replica may have more than the survivor, and is dropped too.
+        client::Partition copies = partition;
+        std::ranges::copy(partition.read_replicas, std::back_inserter(copies.replicas));
         plan_.losses.push_back(
             {.keyspace = keyspace.name,
              .partition = partition.partition,
-             .silent_nodes = SilentNodesOf(partition),
+             .silent_nodes = SilentNodesOf(copies),
              .extent = best == nullptr ? Loss::Extent::kEverything : Loss::Extent::kSomeWrites,
              .survivor = best == nullptr ? client::ReplicaRef() : best->ref});
       }

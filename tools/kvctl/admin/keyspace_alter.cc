@@ -50,8 +50,14 @@ std::string WaitingText(const client::KeyspaceInfo& keyspace) {
           : fmt::format("; waits for node {}", fmt::join(keyspace.change->waits_for, ", ")));
 }
 
+enum class Effect : uint8_t { kNone, kPlanned, kApplied };
+
+Effect EffectOf(const AlterFlags& flags, bool differs) {
+  return !differs ? Effect::kNone : flags.dry_run ? Effect::kPlanned : Effect::kApplied;
+}
+
 void PrintChange(Context& context, const client::KeyspaceInfo& keyspace,
-                 const client::ChangeExplanation& explained, bool changed, size_t to_resize = 0) {
+                 const client::ChangeExplanation& explained, Effect effect, size_t to_resize = 0) {
   Table table({"keyspace", "change", "what"});
   for (const std::string& text : explained.gained) {
     table.Add({keyspace.name, "gained", text});
@@ -60,7 +66,7 @@ void PrintChange(Context& context, const client::KeyspaceInfo& keyspace,
     table.Add({keyspace.name, "lost", text});
   }
   Json json = {{"name", keyspace.name},
-               {"changed", changed},
+               {"changed", effect == Effect::kApplied},
                {"gained", explained.gained},
                {"lost", explained.lost},
                {"through", !keyspace.change && to_resize == 0}};
@@ -71,7 +77,8 @@ void PrintChange(Context& context, const client::KeyspaceInfo& keyspace,
   AddRegionOutlooks(context, keyspace.name, client::TargetPolicy(keyspace), &table, &json);
   const char* const complete = context.is_for_people() ? "complete" : "through";
   table.Add({keyspace.name, "state",
-             keyspace.change ? WaitingText(keyspace)
+             effect == Effect::kPlanned && context.is_for_people() ? "unchanged (dry run)"
+             : keyspace.change                                     ? WaitingText(keyspace)
              : to_resize > 0 ? Counted(to_resize, "partition") + " left to change"
                              : complete});
   context.Print(table, json);
@@ -178,15 +185,6 @@ absl::Status RunKeyspaceResize(Context& context, client::Client* client, const A
                                const Repartition& copy) {
   auto read = client->GetClusterState(context.admin_options());
   RETURN_IF_ERROR(context.Check(read));
-  constexpr uint32_t kRegionsLevel = 24;  // an earlier meta leader would ignore the regions
-  const auto knows_regions = [](const client::Node& node) {
-    return node.removed || node.feature_level >= kRegionsLevel;
-  };
-  if (copy.request.has_regions() && !std::ranges::all_of(read.state.nodes, knows_regions)) {
-    return CommandError(
-        kExitRefused, "NOT_AVAILABLE_YET",
-        "some nodes run an earlier version that knows no regions: upgrade them first");
-  }
   kv::v1::ResizeKeyspaceRequest request;
   request.set_name(flags.name);
   request.set_replicas(copy.request.replicas());
@@ -209,7 +207,7 @@ absl::Status RunKeyspaceResize(Context& context, client::Client* client, const A
     RETURN_IF_ERROR(AwaitResize(context, client, &keyspace, &read.state));
   }
   PrintChange(context, keyspace, client::ExplainChange(from, keyspace.policy),
-              from != keyspace.policy && !flags.dry_run, PartitionsToResize(keyspace, read.state));
+              EffectOf(flags, from != keyspace.policy), PartitionsToResize(keyspace, read.state));
   return absl::OkStatus();
 }
 
@@ -232,6 +230,22 @@ absl::StatusOr<bool> SwitchesQuorums(Context& context, client::Client* client,
   return keyspace != nullptr &&
          client::HasRegionalQuorums(keyspace->policy) !=
              client::HasRegionalQuorums(client::Altered(keyspace->policy, knobs));
+}
+
+// An earlier meta leader would ignore the regions and quorums of a request, and apply the rest.
+absl::Status CheckNodesKnowRegions(Context& context, client::Client* client) {
+  const auto read = client->GetClusterState(context.admin_options());
+  RETURN_IF_ERROR(context.Check(read));
+  constexpr uint32_t kRegionsLevel = 24;
+  const auto knows_regions = [](const client::Node& node) {
+    return node.removed || node.feature_level >= kRegionsLevel;
+  };
+  if (std::ranges::all_of(read.state.nodes, knows_regions)) {
+    return absl::OkStatus();
+  }
+  return CommandError(
+      kExitRefused, "NOT_AVAILABLE_YET",
+      "some nodes run an earlier version that knows no regions: upgrade them first");
 }
 
 // Changes partitions, replication, replicas or regions, or cancels such a change.
@@ -264,6 +278,9 @@ absl::Status RunKeyspaceReshape(Context& context, client::Client* client, const 
             : "--partitions, --replication and --replicas are changed alone, as are regions "
               "and a switch to or from local quorums: use another command for the rest");
   }
+  if (copy.request.has_regions() || switches_quorums) {
+    RETURN_IF_ERROR(CheckNodesKnowRegions(context, client));
+  }
   return need_copy == 0 && !flags.cancel ? RunKeyspaceResize(context, client, flags, copy)
                                          : RunRepartition(context, client, copy);
 }
@@ -288,7 +305,6 @@ absl::Status RunKeyspaceAlter(Context& context, client::Client* client, const Al
   }
   options.dry_run = flags.dry_run;
   auto result = client->AlterKnobs(flags.name, knobs, options);
-  const bool changed = result.changed && !flags.dry_run;
   RETURN_IF_ERROR(context.Check(result));
   const client::Policy from = result.from;
   const client::Policy to = client::TargetPolicy(result.keyspace);
@@ -298,7 +314,8 @@ absl::Status RunKeyspaceAlter(Context& context, client::Client* client, const Al
     }
     RETURN_IF_ERROR(AwaitPolicy(context, client, &result.keyspace));
   }
-  PrintChange(context, result.keyspace, client::ExplainChange(from, to), changed);
+  PrintChange(context, result.keyspace, client::ExplainChange(from, to),
+              EffectOf(flags, result.changed));
   return absl::OkStatus();
 }
 

@@ -75,7 +75,6 @@ absl::StatusOr<client::ReadOptions> ReadOptionsFrom(const Context& context,
                                                     const DataFlags& flags) {
   client::ReadOptions options;
   options.timeout = context.options().timeout;
-  options.quorum = QuorumSizeOf(flags.quorum).value_or(client::QuorumSize::kDefault);
   RETURN_IF_ERROR(SetRead(flags, &options));
   ASSIGN_OR_RETURN(options.session, LoadSession(flags.session_file));
   return options;
@@ -173,6 +172,10 @@ void AddSessionFlag(Command& command, DataFlags& flags) {
 
 void AddConsistencyFlags(Command& command, DataFlags& flags) {
   AddSessionFlag(command, flags);
+  AddQuorumFlag(command, flags);
+}
+
+void AddQuorumFlag(Command& command, ReadFlags& flags) {
   command
       .Flag("--quorum", &flags.quorum,
             "quorum keyspaces: require more replicas than the policy does")

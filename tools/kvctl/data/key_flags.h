@@ -24,6 +24,7 @@ namespace quorate::kvctl {
 struct ReadFlags {
   std::string read;
   std::string staleness_bound;
+  std::string quorum;
 };
 
 struct DataFlags : ReadFlags {
@@ -44,11 +45,11 @@ struct DataFlags : ReadFlags {
   std::string context;    // base64
   std::string request_id;
   std::string session_file;  // empty: none
-  std::string quorum;
   bool receipt = false;
 };
 
 void AddReadFlags(Command& command, ReadFlags& flags);
+void AddQuorumFlag(Command& command, ReadFlags& flags);
 void AddRetryFlags(Command& command, DataFlags& flags);
 void AddConditionFlags(Command& command, DataFlags& flags);
 void AddWriteFlags(Command& command, DataFlags& flags);
@@ -61,10 +62,11 @@ absl::StatusOr<client::WriteOptions> WriteOptionsFrom(const Context& context,
 absl::StatusOr<client::ReadOptions> ReadOptionsFrom(const Context& context, const DataFlags& flags);
 absl::Status ParseRequestId(const std::string& text, std::optional<client::RequestId>* id);
 
-// Applies --read and --staleness-bound.
+// Applies --read, --staleness-bound and --quorum.
 template <class Options>
 absl::Status SetRead(const ReadFlags& flags, Options* options) {
   options->read = ReadModeOf(flags.read).value_or(client::ReadMode::kDefault);
+  options->quorum = QuorumSizeOf(flags.quorum).value_or(client::QuorumSize::kDefault);
   if (flags.staleness_bound.empty()) {
     return absl::OkStatus();
   }

@@ -82,6 +82,7 @@ void AddRangeFlags(Command& command, ScanFlags& flags) {
   command.Flag("--begin", &flags.begin, "start of the range, inclusive").Excludes({"--prefix"});
   command.Flag("--end", &flags.end, "end of the range, exclusive").Excludes({"--prefix"});
   AddReadFlags(command, flags);
+  AddQuorumFlag(command, flags);
 }
 
 }  // namespace quorate::kvctl
