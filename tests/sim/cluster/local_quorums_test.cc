@@ -1,4 +1,5 @@
 // The quorums `local` and `each`.
+#include "server/cluster/state/state_lookup.h"
 #include "tests/sim/cluster/placed_nodes.h"
 #include "tools/kvctl/backup/restore.h"
 
@@ -61,6 +62,8 @@ TEST_F(LocalQuorumsTest, ACutOffRegionGoesOnEvenAfterARestartAndThenKeepsBothVal
   scheduler_.RunFor(10 * kSecond);
   cluster_.Crash(4, CrashKind::kPowerLoss);
   scheduler_.RunFor(5 * kSecond);
+  EXPECT_EQ(PutIn(kEu, "key", "v", {.quorum = QuorumSize::kEach}).outcome,
+            client::Outcome::kNotDone);
   EXPECT_LT(Slowest([&](const auto& key) { return PutIn(kUs, key, "us"); }), kLocal);
   ASSERT_EQ(PutIn(kUs, "key", "us").status, absl::OkStatus());
   ASSERT_EQ(PutIn(kEu, "key", "eu").status, absl::OkStatus());
@@ -141,6 +144,23 @@ TEST_F(LocalQuorumsTest, ARebuiltRegionNeverAnswersThatAKeyIsAbsent) {
   AwaitStored("eu eu eu us us us");
 }
 
+TEST_F(LocalQuorumsTest, ARecoverySparesANodeThatRebootsInAHealthyRegion) {
+  BeginWith({{"ap", 3}, {"eu", 3}});
+  // No raft group may lose its majority with it.
+  const uint32_t machine = std::ranges::min(MachinesIn(kAp, 9), {}, [this](uint32_t each) {
+    return ReplicaCounts(cluster_.NewestView()->state()).at(NodeId(IdOn(each)));
+  });
+  const uint64_t rebooting = IdOn(machine);
+  cluster_.Crash(machine, CrashKind::kProcess);
+  const std::vector<uint64_t> lost = CrashRegion(kEu);
+  ASSERT_FALSE(RecoverAll().failure);
+  const auto is_removed = [this](uint64_t id) {
+    return cluster_.NewestView()->node(NodeId(id))->node().removed();
+  };
+  EXPECT_TRUE(std::ranges::all_of(lost, is_removed));
+  EXPECT_FALSE(is_removed(rebooting));
+}
+
 TEST_F(LocalQuorumsTest, ABlindDeleteRemovesTheSiblingsThatAReadShows) {
   BeginWith({{"eu", 3}, {"us", 3}}, client::Conflict::kSiblings);
   WriteOnlyInEu(1);
@@ -167,6 +187,31 @@ TEST_F(LocalQuorumsTest, ARegionThatCannotBeRepairedHoldsUpNoOther) {
   const uint32_t drained = MachineIn(kUs);
   ASSERT_EQ(Drain(IdOn(drained)), absl::OkStatus());
   EXPECT_TRUE(Eventually([&] { return Holds(drained) == 0; })) << Findings();
+}
+
+TEST_F(LocalQuorumsTest, OneFullOwnerStopsNoWriteOfSiblings) {
+  BeginWith({{"eu", 3}, {"us", 3}}, client::Conflict::kSiblings);
+  const uint64_t coordinator = PutIn(kEu, "first").receipt.node_id;
+  for (const uint32_t machine : MachinesIn(kEu, 9)) {
+    if (IdOn(machine) == coordinator) {
+      cluster_.machine(machine).disk().LeaveFree(2 << 20);
+    }
+  }
+  scheduler_.RunFor(10 * kSecond);
+  EXPECT_LT(Slowest([&](const auto& key) { return PutIn(kEu, key); }), kLocal);
+}
+
+TEST_F(LocalQuorumsTest, ConcurrentWritesOfTwoRegionsAreCountedAsAPossibleConflict) {
+  BeginWith({{"eu", 3}, {"ap", 3}});
+  for (const Region in : {kEu, kAp}) {
+    Slowest([&](const auto& key) { return PutIn(in, key + kRegionNames.at(in)); });
+  }
+  scheduler_.RunFor(kSecond);
+  const auto before = cluster_.Sum("quorate_possible_conflicts_total");
+  ASSERT_TRUE(PutIn(kEu, "key", "eu").ok());
+  ASSERT_TRUE(PutIn(kAp, "key", "ap").ok());
+  scheduler_.RunFor(kSecond);
+  EXPECT_GT(cluster_.Sum("quorate_possible_conflicts_total"), before);
 }
 
 TEST_F(LocalQuorumsTest, AFullRegionStopsTheValuesOfAll) {

@@ -17,6 +17,7 @@
 #include "tests/sim/cluster/regional_nodes.h"
 #include "tests/sim/cluster/sim_backup.h"
 #include "tests/sim/workloads/regions_workload.h"
+#include "tools/kvctl/admin/disaster_recovery.h"
 #include "tools/kvctl/admin/health.h"
 
 namespace quorate::sim {
@@ -140,6 +141,11 @@ class PlacedNodes : public testing::Test, protected RegionalNodes {
     return Await<client::DrainNodeResult>(
                [&](auto done) { client_.core().RemoveNode(node, {}, done); })
         .status;
+  }
+  kvctl::Recovery RecoverAll() {
+    kvctl::NodeStatuses nodes;
+    EXPECT_EQ(kvctl::AskForHealth(link_, &nodes).status, absl::OkStatus());
+    return kvctl::RecoverAll(link_, nodes, 0, /*dry_run=*/false);
   }
   // Returns the nodes' ids.
   std::vector<uint64_t> CrashRegion(Region region) {

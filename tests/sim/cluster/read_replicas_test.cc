@@ -1,6 +1,5 @@
 // Replicas that serve weak reads in their region, and do not vote.
 #include "tests/sim/cluster/placed_nodes.h"
-#include "tools/kvctl/admin/disaster_recovery.h"
 
 namespace quorate::sim {
 namespace {
@@ -155,9 +154,7 @@ TEST_F(ReadReplicasTest, NewPartitionsGetTheirsAndAQuorumKeyspaceHasNone) {
 
 TEST_F(ReadReplicasTest, ARecoveryGoesOnFromOneWhenTheHomeIsLost) {
   CrashRegion(kEu);
-  kvctl::NodeStatuses nodes;
-  ASSERT_EQ(kvctl::AskForHealth(link_, &nodes).status, absl::OkStatus());
-  const kvctl::Recovery done = kvctl::RecoverAll(link_, nodes, 0, /*dry_run=*/false);
+  const kvctl::Recovery done = RecoverAll();
   ASSERT_FALSE(done.failure) << done.failure->message;
   EXPECT_TRUE(Eventually([&] { return PutIn(kUs, "after").ok() && Stored().size() == 2; }))
       << Stored();
@@ -165,6 +162,24 @@ TEST_F(ReadReplicasTest, ARecoveryGoesOnFromOneWhenTheHomeIsLost) {
   EXPECT_THAT(Findings(), testing::ContainsRegex("task: [^\n]* eu"));
   ASSERT_EQ(Place({.regions = {{"us", 3}}, .read_replicas = {{"ap", 1}}}), absl::OkStatus());
   AwaitStored("ap us us us");
+  ExpectKeys(kPlaced, 20, "v");
+}
+
+TEST_F(ReadReplicasTest, ASoleCopyStaysWhereItIsUntilItCanGetOthers) {
+  const uint32_t silent = MachineIn(kAp);
+  const uint64_t silent_id = IdOn(silent);
+  cluster_.Crash(silent, CrashKind::kProcess);
+  CrashRegion(kEu);
+  const kvctl::Recovery done = RecoverAll();
+  ASSERT_FALSE(done.failure) << done.failure->message;
+  EXPECT_THAT(done.losses.back().silent_nodes, testing::Contains(silent_id));
+  ASSERT_TRUE(cluster_.Replace(2).ok());
+  scheduler_.RunFor(30 * kSecond);
+  EXPECT_EQ(Stored(), "us");
+  EXPECT_THAT(Findings(), testing::ContainsRegex("task: [^\n]* eu"));
+  ASSERT_TRUE(cluster_.Replace(5).ok());
+  ASSERT_TRUE(cluster_.Replace(8).ok());
+  EXPECT_TRUE(Eventually([&] { return Stored() == "ap eu eu eu us"; })) << Stored() << Findings();
   ExpectKeys(kPlaced, 20, "v");
 }
 

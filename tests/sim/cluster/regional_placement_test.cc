@@ -120,6 +120,7 @@ TEST_F(RegionalPlacementTest, OtherChangesCopiesAndClonesKeepTheRegions) {
   copy.set_name(kPlaced);
   copy.set_partitions(2);
   ASSERT_EQ(link_.Call(copy).status(), absl::OkStatus());
+  EXPECT_THAT(Place({.regions = {{"eu", 2}, {"ap", 1}}}).message(), HasSubstr("copied"));
   AwaitStored("ap ap eu eu eu eu");
   ASSERT_EQ(kvctl::Clone(&link_, kPlaced, "clone", {}, 1).status(), absl::OkStatus());
   EXPECT_EQ(RegionsText(cluster_.NewestView()->keyspace("clone")->policy().regions()), "eu=2,ap=1");

@@ -228,22 +228,11 @@ void RegionsWorkload::WriteSloppily(uint32_t user, const std::string& key, Durat
 // Waits until the replicas are where the last changes want them.
 void RegionsWorkload::Settle() {
   ++under_way_;
-  users_.front()->core().ListTasks(
-      {.timeout = std::chrono::seconds(2)}, [this](const auto& listed) {
-        bool is_over = listed.ok();
-        for (const client::ClusterTask& task : listed.tasks) {
-          if (task.kind != client::ClusterTaskKind::kPurge &&
-              (task.keyspace == context_.keyspace || task.keyspace == kLocalKeyspace)) {
-            is_over = false;
-            Trace(fmt::format("a task of {} waits: {}", task.keyspace, task.waits_for));
-          }
-        }
-        context_.scheduler->After(std::chrono::milliseconds(500), "regions settle", kNoNode,
-                                  [this, is_over] {
-                                    --under_way_;
-                                    is_over ? void() : Settle();
-                                  });
-      });
+  const auto matters = [this](const client::ClusterTask& task) {
+    return task.kind != client::ClusterTaskKind::kPurge &&
+           (task.keyspace == context_.keyspace || task.keyspace == kLocalKeyspace);
+  };
+  AwaitTasks(users_.front().get(), matters, [this] { --under_way_; });
 }
 
 void RegionsWorkload::ReadEverything() {

@@ -67,21 +67,10 @@ void RepartitionWorkload::Send(const kv::v1::RepartitionKeyspaceRequest& request
 
 void RepartitionWorkload::Settle() {
   ++under_way_;
-  // Only the meta leader lists tasks, and its own state is the newest.
-  client_->core().ListTasks({.timeout = kRepartitionTimeout}, [this](const auto& result) {
-    bool is_over = result.ok();
-    for (const client::ClusterTask& task : result.tasks) {
-      if (task.kind == client::ClusterTaskKind::kCopy) {
-        is_over = false;
-        Trace("the copy of " + task.keyspace + " waits: " + task.waits_for);
-      }
-    }
-    context_.scheduler->After(std::chrono::milliseconds(500), "copies end", kNoNode,
-                              [this, is_over] {
-                                --under_way_;
-                                is_over ? void() : Settle();
-                              });
-  });
+  const auto is_copy = [](const client::ClusterTask& task) {
+    return task.kind == client::ClusterTaskKind::kCopy;
+  };
+  AwaitTasks(client_.get(), is_copy, [this] { --under_way_; });
 }
 
 void RepartitionWorkload::Count(std::map<std::string, uint64_t>* counts) const {

@@ -48,6 +48,7 @@ struct SeenMessage {
   std::vector<client::WatchEvent> events{};
   std::string token{};
   std::vector<uint32_t> stalled{};
+  bool was_empty = false;  // even before the events of other workloads were taken out
 };
 
 // One watch, through all its resumptions.

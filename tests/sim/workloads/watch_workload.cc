@@ -218,6 +218,7 @@ bool WatchWorkload::Steer(const Operation& operation) {
 
 void WatchWorkload::Hear(const std::string& name, SeenMessage* message) {
   CountRead(/*served=*/true);
+  message->was_empty = message->events.empty();
   std::erase_if(message->events, [](const client::WatchEvent& event) {
     return !event.key.empty() && !IsWatchedKey(event.key);
   });
@@ -235,7 +236,7 @@ void WatchWorkload::Hear(const std::string& name, SeenMessage* message) {
 bool WatchWorkload::AllHaveHeard(MonotonicTime since) const {
   return std::all_of(present_.begin(), present_.end(), [since](const auto& each) {
     const std::vector<SeenMessage>& messages = each.second->seen().messages;
-    return !messages.empty() && messages.back().at >= since && messages.back().events.empty() &&
+    return !messages.empty() && messages.back().at >= since && messages.back().was_empty &&
            messages.back().stalled.empty();
   });
 }

@@ -56,6 +56,22 @@ void Workload::Violate(std::string what) {
   }
 }
 
+void Workload::AwaitTasks(SimClient* client,
+                          const std::function<bool(const client::ClusterTask&)>& matters,
+                          const std::function<void()>& done) {
+  client->core().ListTasks({.timeout = std::chrono::seconds(2)}, [=, this](const auto& listed) {
+    bool is_over = listed.ok();
+    for (const client::ClusterTask& task : listed.tasks) {
+      if (matters(task)) {
+        is_over = false;
+        Trace("a task of " + task.keyspace + " waits: " + task.waits_for);
+      }
+    }
+    context_.scheduler->After(std::chrono::milliseconds(500), "tasks end", kNoNode,
+                              [=, this] { is_over ? done() : AwaitTasks(client, matters, done); });
+  });
+}
+
 std::unique_ptr<SimClient> Workload::MakeClient(const std::string& name) const {
   return std::make_unique<SimClient>(context_.scheduler, context_.network, context_.cluster, name,
                                      context_.cluster->Addresses(),

@@ -109,6 +109,9 @@ class Workload {
   [[nodiscard]] std::chrono::nanoseconds Now() const { return context_.scheduler->Now() - began_; }
   // A client that knows all nodes.
   [[nodiscard]] std::unique_ptr<SimClient> MakeClient(const std::string& name) const;
+  // Polls the meta leader until it lists no task that `matters`, and then calls `done`.
+  void AwaitTasks(SimClient* client, const std::function<bool(const client::ClusterTask&)>& matters,
+                  const std::function<void()>& done);
   // Sends an atomic batch, or with `across` a transaction.
   void SendAtomically(SimClient* sender, const client::BatchOperations& operations, bool across,
                       Duration timeout, client::Handler<client::BatchResult> handler) const;
