@@ -1,6 +1,5 @@
 #include "server/quorum/operation_parts.h"
 #include "server/exchange/request_sampler.h"
-#include "server/quorum/hybrid_clock.h"
 #include "server/quorum/owner_client.h"
 #include "server/replication/no_space.h"
 
@@ -62,9 +61,10 @@ void SendToOtherRegions(const QuorumContext& context, const QuorumPartition& par
     request.set_owner(owner.replica.value());
     request.set_group_id(partition.group);
     request.set_placement_epoch(partition.placement_epoch);
-    // The writes of two regions meet only here, and owners count the conflicts of fresh ones.
-    request.set_fresh_stamp(!value.siblings &&
-                            !IsTooFarAhead(version.stamp(), context.clock->WallNow()));
+    // The writes of two regions meet only here, and owners count the conflicts of fresh ones. An
+    // owner whose clock is behind would refuse such a write.
+    const auto stamped = static_cast<WallMicros>(StampToMicros(version.stamp()));
+    request.set_fresh_stamp(!value.siblings && context.owners->ConfirmsTime(owner.node, stamped));
     request.set_sample(partition.sample);
     Callback<internal::v1::OwnerAnswer> done = [](const auto& /*answer*/) {};
     if (partition.sample != 0) {

@@ -8,6 +8,7 @@
 #include "server/quorum/owner.h"
 #include "server/quorum/owner_client.h"
 #include "server/quorum/owner_round.h"
+#include "server/replication/no_space.h"
 #include "server/storage/byte_codec.h"
 
 namespace quorate {
@@ -54,6 +55,7 @@ void SiblingWrite::Start() {
     std::rotate(places_.begin(), self, self + 1);
   }
   next_place_ = 0;
+  full_places_ = 0;
   Place();
 }
 
@@ -131,6 +133,8 @@ void SiblingWrite::OnPlaced(absl::StatusOr<internal::v1::OwnerAnswer> answer) {
     Later(&SiblingWrite::Ask);
   } else if (renewed) {
     Start();
+  } else if (answer->out() && ++full_places_ == places_.size()) {
+    done_(NoSpaceError(place_.node, /*is_lasting=*/true, /*takes_deletes=*/!value_.deleted));
   } else {
     Place();
   }

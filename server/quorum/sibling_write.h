@@ -54,6 +54,7 @@ class SiblingWrite : public std::enable_shared_from_this<SiblingWrite> {
   Callback<QuorumWrite> done_;
   std::vector<QuorumPartition::Owner> places_;  // in the order in which they are asked
   size_t next_place_ = 0;
+  size_t full_places_ = 0;        // those that have refused for lack of disk space
   QuorumPartition::Owner place_;  // the one that is asked
   bool maybe_placed_ = false;     // it was silent, or could not tell
   std::string refusal_;           // the last one, for error messages

@@ -13,6 +13,7 @@
 #include "gtest/gtest.h"
 #include "proto/error_detail.h"
 #include "server/quorum/test_owner_client.h"
+#include "server/replication/no_space.h"
 
 namespace quorate::testing {
 namespace {
@@ -161,6 +162,8 @@ TEST_F(SiblingWriteTest, AnotherOwnerPlacesWhatDoesNotFitOnOne) {
   owners_[NodeId(1)].disk_full = true;
   EXPECT_EQ(Write("a").status(), absl::OkStatus());
   EXPECT_EQ(PlacesOf("a"), 1u);
+  owners_[NodeId(2)].disk_full = owners_[NodeId(3)].disk_full = true;
+  EXPECT_EQ(DetailOf(Write("b").status())->field(), kDiskQuota);
 }
 
 TEST_F(SiblingWriteTest, AnotherOwnerPlacesWhatOneRefuses) {

@@ -164,15 +164,12 @@ void Operation::SendIfAlive(const Target& target, MonotonicTime asked) {
       until,
       [self = shared_from_this(), target, asked](const absl::Status& status) {
         const MonotonicTime now = self->parts_->clock->Now();
-        if (now >= self->spec_.deadline) {
-          self->EndAtDeadline();
-        } else if (status.ok() || ReasonOf(status) != kv::v1::REASON_UNSPECIFIED) {
-          self->SendTo(target, now);
-        } else {
+        const bool is_alive = status.ok() || ReasonOf(status) != kv::v1::REASON_UNSPECIFIED;
+        if (!is_alive) {
           self->parts_->router->NoteNoAnswer(target.address, asked, now);
           self->tried_.push_back(target.address);
-          self->Step();
         }
+        is_alive&& now < self->spec_.deadline ? self->SendTo(target, now) : self->Step();
       },
       absl::DeadlineExceededError("no answer in time"));
   if (ticket == 0) {

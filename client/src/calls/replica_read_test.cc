@@ -201,7 +201,8 @@ TEST_F(ReplicaReadTest, AWriteRefusedForTooFewOwnersIsNotSentToADeadOne) {
   transport_.put = [](const std::string& address, const kv::v1::PutRequest&) {
     return Behaviour<kv::v1::PutResponse>{.answer = TooFewOwners(true), .silent = address == "n2"};
   };
-  const WriteResult refused = Put();
+  EXPECT_EQ(Put({.timeout = milliseconds(500)}).outcome, Outcome::kNotDone);
+  const WriteResult refused = Put({.timeout = milliseconds(500)});
   EXPECT_EQ(refused.outcome, Outcome::kNotDone);
   EXPECT_EQ(refused.status.message(), "needs 2 of 3 owners, 1 can be reached");
   EXPECT_EQ(refused.attempts, 2);

@@ -92,10 +92,11 @@ void PlacementController::FinishMove(const internal::v1::MembershipSettled& sett
 std::set<uint64_t> PlacementController::FilledReadReplicas() const {
   std::set<uint64_t> filled;
   const auto view = parts_.view->Get();
-  const auto names_any = [](const kv::v1::Keyspace& keyspace) {
-    return !keyspace.policy().read_replicas().empty();
+  const auto has_any = [](const kv::v1::Keyspace& keyspace) {
+    return std::ranges::any_of(keyspace.partitions(),
+                               &kv::v1::PartitionPlacement::read_replicas_size);
   };
-  if (view == nullptr || std::ranges::none_of(view->state().keyspaces(), names_any)) {
+  if (view == nullptr || std::ranges::none_of(view->state().keyspaces(), has_any)) {
     return filled;
   }
   for (const ReplicaStats& replica : parts_.host->Stats().replicas) {

@@ -54,15 +54,25 @@ bool ShouldDrop(const ReplicaRef& replica, const PartitionPlacement& placement,
          std::ranges::count(need.leaving, node, &std::pair<NodeId, NodeId>::first) == 0;
 }
 
-std::optional<ChangeReadReplica> NextChange(const PartitionPlacement& placement, ReplicaNeed need,
-                                            const NodeConditions& nodes, bool voters_move) {
-  // A surplus one may be the only copy outside the voters' region.
-  if (voters_move || GainsReadReplica(placement, need, nodes)) {
-    std::erase_if(need.surplus, [&](NodeId node) {
-      const ReplicaRef& replica = *ReplicaOn(node, placement.read_replicas());
-      return nodes.IsFit(replica) && nodes.IsFilled(replica) && !nodes.IsDrained(node);
-    });
+// Takes those out of `need->surplus` that stay for now, as they may be the only copies outside the
+// voters' region. `voters` is what the voters need.
+void DelaySurplus(const PartitionPlacement& placement, const ReplicaNeed& voters, bool voters_move,
+                  const NodeConditions& nodes, ReplicaNeed* need) {
+  const auto is_in_the_way = [&voters](NodeId node) {
+    return std::ranges::count(voters.lacking, node) != 0;
+  };
+  const bool gains_copy = voters_move || GainsReadReplica(placement, *need, nodes);
+  if (!gains_copy && std::ranges::none_of(need->surplus, is_in_the_way)) {
+    return;
   }
+  std::erase_if(need->surplus, [&](NodeId node) {
+    const ReplicaRef& replica = *ReplicaOn(node, placement.read_replicas());
+    return (gains_copy || !is_in_the_way(node)) && nodes.IsFit(replica) && !nodes.IsDrained(node);
+  });
+}
+
+std::optional<ChangeReadReplica> NextChange(const PartitionPlacement& placement,
+                                            const ReplicaNeed& need, const NodeConditions& nodes) {
   const bool is_spare = nodes.HasMajority(placement, &NodeConditions::IsSound);
   for (const ReplicaRef& replica : placement.read_replicas()) {
     if (nodes.IsRemoved(replica) || (is_spare && ShouldDrop(replica, placement, need, nodes))) {
@@ -111,17 +121,21 @@ std::vector<ReadReplicaStep> ReadReplicaStepsFor(const NodeConditions& nodes,
   std::vector<ReadReplicaStep> steps;
   for (const kv::v1::Keyspace& keyspace : nodes.state().keyspaces()) {
     for (const PartitionPlacement& placement : keyspace.partitions()) {
-      const auto found = needs.read_replicas.find({keyspace.keyspace_id(), placement.partition()});
-      const bool has_need = found != needs.read_replicas.end();
+      const std::pair place(keyspace.keyspace_id(), placement.partition());
+      const bool has_need = needs.read_replicas.contains(place);
       if (!has_need && placement.read_replicas().empty()) {
         continue;
       }
-      const ReplicaNeed need = has_need ? found->second : ReplicaNeed();
+      const auto need_in = [&place](const ReplicaNeeds& all) {
+        return all.contains(place) ? all.at(place) : ReplicaNeed();
+      };
+      ReplicaNeed need = need_in(needs.read_replicas);
       // A voter that cannot move may be waiting for a read replica's node.
       const bool voters_move =
           about_to_move.contains(placement.group_id()) ||
           (!placement.coming().empty() && WhyMoveCannotEnd(&keyspace, placement, nodes).empty());
-      auto change = NextChange(placement, need, nodes, voters_move);
+      DelaySurplus(placement, need_in(needs.replicas), voters_move, nodes, &need);
+      auto change = NextChange(placement, need, nodes);
       if (change || has_need) {
         std::string why_not = change ? "" : need.why_unplaced;
         steps.push_back({&keyspace, &placement, std::move(change), std::move(why_not)});

@@ -214,6 +214,17 @@ TEST_F(LocalQuorumsTest, ConcurrentWritesOfTwoRegionsAreCountedAsAPossibleConfli
   EXPECT_GT(cluster_.Sum("quorate_possible_conflicts_total"), before);
 }
 
+TEST_F(LocalQuorumsTest, ARegionWhoseClocksAreBehindStillGetsTheWritesOfOthers) {
+  BeginWith({{"eu", 3}, {"us", 3}});
+  for (const uint32_t machine : MachinesIn(kUs, 9)) {
+    cluster_.machine(machine).clock().JumpWall(-5 * kSecond);
+  }
+  scheduler_.RunFor(2 * kSecond);
+  ASSERT_TRUE(PutIn(kEu, "key").ok());
+  scheduler_.RunFor(kUsToEu);
+  EXPECT_TRUE(GetIn(kUs, "key").ok());
+}
+
 TEST_F(LocalQuorumsTest, AFullRegionStopsTheValuesOfAll) {
   BeginWith({{"eu", 3}, {"us", 3}});
   for (const uint32_t machine : {1U, 4U}) {

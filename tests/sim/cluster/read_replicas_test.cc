@@ -1,4 +1,5 @@
 // Replicas that serve weak reads in their region, and do not vote.
+#include "server/cluster/state/state_lookup.h"
 #include "tests/sim/cluster/placed_nodes.h"
 
 namespace quorate::sim {
@@ -137,6 +138,27 @@ TEST_F(ReadReplicasTest, VotersAndReadReplicasCanChangePlaces) {
   AwaitStored("eu eu us us us");
   EXPECT_EQ(Current().partitions(0).read_replicas_size(), 2);
   ExpectKeys(kPlaced, 20, "v");
+}
+
+TEST_F(ReadReplicasTest, EachPartitionKeepsARemoteCopyUntilItsVoterIsThere) {
+  for (const uint32_t machine : {6U, 9U}) {  // so that the moves have to queue
+    ASSERT_EQ(Drain(IdOn(machine)), absl::OkStatus());
+  }
+  kv::v1::RepartitionKeyspaceRequest copy;
+  copy.set_name(kPlaced);
+  copy.set_partitions(16);
+  ASSERT_EQ(link_.Call(copy).status(), absl::OkStatus());
+  const auto has_settled = [this] { return !Current().has_copy() && Findings().empty(); };
+  ASSERT_TRUE(Eventually(has_settled)) << Findings();
+  ASSERT_EQ(Place({.regions = {{"eu", 2}, {"ap", 1}}}), absl::OkStatus());
+  const auto is_only_in_eu = [this](const kv::v1::PartitionPlacement& each) {
+    return each.read_replicas().empty() &&
+           RegionOfNode(cluster_.NewestView()->state(), each.replicas(2).node_id()) == "eu";
+  };
+  EXPECT_TRUE(Eventually([&] {
+    EXPECT_EQ(std::ranges::count_if(Current().partitions(), is_only_in_eu), 0);
+    return has_settled() && Stored().find("us") == std::string::npos;
+  })) << Findings();
 }
 
 TEST_F(ReadReplicasTest, NewPartitionsGetTheirsAndAQuorumKeyspaceHasNone) {
