@@ -1,5 +1,6 @@
 #include "server/admin/admin_change.h"
 
+#include <algorithm>
 #include <string>
 #include <utility>
 
@@ -22,6 +23,13 @@ constexpr Duration kChangePollInterval = std::chrono::milliseconds(10);
 bool HasNothingToPropose(
     const absl::StatusOr<std::optional<internal::v1::ClusterCommand>>& planned) {
   return !planned.ok() || !planned->has_value();
+}
+
+// A distant node hears of a change, pulls it and stores it. Until then it would tell its clients
+// that a new keyspace does not exist, so the answer waits that long.
+Duration TimeToSpread(const Liveness* liveness) {
+  const Duration round_trip = liveness == nullptr ? Duration() : liveness->round_trips().Longest();
+  return round_trip == Duration() ? round_trip : 2 * (round_trip + RoundTrips::kStep);
 }
 
 }  // namespace
@@ -143,12 +151,17 @@ void AdminChanges::AwaitVisible(const std::shared_ptr<AdminChange>& change) cons
   // Avoid ViewOfLeader: after a leader change or during shutdown it would report a committed change
   // as "not done".
   const View view = context_->view->Get();
+  const MonotonicTime now = context_->clock->Now();
   if (change->is_visible ? change->is_visible(*view) : HasNothingToPropose(change->plan(*view))) {
-    change->done(view->state(), true);
+    const Duration wait = std::min(TimeToSpread(context_->liveness), (change->deadline - now) / 2);
+    if (wait > Duration::zero()) {
+      context_->control->PostAt(now + wait, [change, view] { change->done(view->state(), true); });
+    } else {
+      change->done(view->state(), true);
+    }
     return;
   }
   // This node's view is behind. Proposing again could undo somebody else's later change.
-  const MonotonicTime now = context_->clock->Now();
   if (now >= change->deadline) {
     change->done(
         MakeError(

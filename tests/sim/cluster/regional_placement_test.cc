@@ -33,6 +33,14 @@ TEST_F(RegionalPlacementTest, RequestsTakeTheirRoundTripsAndNoMore) {
   }
 }
 
+TEST_F(RegionalPlacementTest, AllRegionsKnowAKeyspaceOnceItsCreationIsAnswered) {
+  Separate();
+  Create(kPlaced, {.partitions = 1, .regions = {{"ap", 3}}});
+  for (uint32_t machine = 1; machine <= cluster_.size(); ++machine) {
+    EXPECT_NE(cluster_.node(machine)->cluster_view()->keyspace(kPlaced), nullptr) << machine;
+  }
+}
+
 TEST_F(RegionalPlacementTest, RegionsAndTheHomeChangeOnline) {
   Begin({.partitions = 2, .regions = {{"eu", 3}}});
   EXPECT_EQ(Stored(), "eu eu eu eu eu eu");
