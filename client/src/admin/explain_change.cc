@@ -116,7 +116,8 @@ ChangeExplanation ExplainChange(const Policy& from, const Policy& to) {
   const auto after = PromisesOf(to);
   ChangeExplanation change;
   for (size_t i = 0; i < before.size(); ++i) {
-    if (after[i].second == before[i].second && after[i].first != 0 && before[i].first != 0) {
+    if (HasRegionalQuorums(to) && after[i].second == before[i].second && after[i].first != 0 &&
+        before[i].first != 0) {
       continue;  // a quorum by region keeps its description with other numbers of replicas
     }
     if (after[i].first > before[i].first) {

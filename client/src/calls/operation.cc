@@ -169,7 +169,11 @@ void Operation::SendIfAlive(const Target& target, MonotonicTime asked) {
           self->parts_->router->NoteNoAnswer(target.address, asked, now);
           self->tried_.push_back(target.address);
         }
-        is_alive&& now < self->spec_.deadline ? self->SendTo(target, now) : self->Step();
+        if (is_alive && now < self->spec_.deadline) {
+          self->SendTo(target, now);
+        } else {
+          self->Step();
+        }
       },
       absl::DeadlineExceededError("no answer in time"));
   if (ticket == 0) {
