@@ -35,6 +35,21 @@ bool GainsReadReplica(const PartitionPlacement& placement, const ReplicaNeed& ne
          });
 }
 
+// Returns whether read replicas are wanted, and none of the wanted ones has its data.
+bool AwaitsReadReplica(const PartitionPlacement& placement, const ReplicaNeed& need,
+                       const NodeConditions& nodes) {
+  bool wants_any = !need.lacking.empty() || !need.why_unplaced.empty();
+  for (const ReplicaRef& replica : placement.read_replicas()) {
+    if (std::ranges::count(need.surplus, NodeId(replica.node_id())) == 0) {
+      if (nodes.IsFilled(replica)) {
+        return false;
+      }
+      wants_any = true;
+    }
+  }
+  return wants_any;
+}
+
 bool ShouldDrop(const ReplicaRef& replica, const PartitionPlacement& placement,
                 const ReplicaNeed& need, const NodeConditions& nodes) {
   const NodeId node(replica.node_id());
@@ -54,20 +69,35 @@ bool ShouldDrop(const ReplicaRef& replica, const PartitionPlacement& placement,
          std::ranges::count(need.leaving, node, &std::pair<NodeId, NodeId>::first) == 0;
 }
 
+// Returns whether the voters wait for a node that has been silent only briefly.
+bool AwaitsSilentNode(const PartitionPlacement& placement, const ReplicaNeed& voters,
+                      const NodeConditions& nodes) {
+  const auto is_silent = [&nodes](const auto& node) {
+    return !nodes.ObservationOf(node).IsAvailable() && !nodes.ObservationOf(node).IsLost();
+  };
+  return std::ranges::any_of(voters.lacking, is_silent) ||
+         std::ranges::any_of(placement.coming(), is_silent);
+}
+
 // Takes those out of `need->surplus` that stay for now, as they may be the only copies outside the
 // voters' region. `voters` is what the voters need.
-void DelaySurplus(const PartitionPlacement& placement, const ReplicaNeed& voters, bool voters_move,
-                  const NodeConditions& nodes, ReplicaNeed* need) {
+void DelaySurplus(const kv::v1::KeyspacePolicy& policy, const PartitionPlacement& placement,
+                  const ReplicaNeed& voters, bool voters_move, const NodeConditions& nodes,
+                  ReplicaNeed* need) {
   const auto is_in_the_way = [&voters](NodeId node) {
     return std::ranges::count(voters.lacking, node) != 0;
   };
-  const bool gains_copy = voters_move || GainsReadReplica(placement, *need, nodes);
-  if (!gains_copy && std::ranges::none_of(need->surplus, is_in_the_way)) {
-    return;
-  }
+  const bool any_is_in_the_way = std::ranges::any_of(need->surplus, is_in_the_way);
+  const bool gains_copy = voters_move || GainsReadReplica(placement, *need, nodes) ||
+                          AwaitsSilentNode(placement, voters, nodes);
+  const bool lacks_copy = any_is_in_the_way || !voters.surplus.empty() ||
+                          !placement.coming().empty() || AwaitsReadReplica(placement, *need, nodes);
   std::erase_if(need->surplus, [&](NodeId node) {
-    const ReplicaRef& replica = *ReplicaOn(node, placement.read_replicas());
-    return (gains_copy || !is_in_the_way(node)) && nodes.IsFit(replica) && !nodes.IsDrained(node);
+    // Where voters may go, one may be waiting for the node or for its disk space.
+    const bool can_wait =
+        nodes.IsInRegions(node, policy) ? any_is_in_the_way && !is_in_the_way(node) : lacks_copy;
+    return (gains_copy || can_wait) && !nodes.ObservationOf(node).IsLost() &&
+           !nodes.IsDrained(node);
   });
 }
 
@@ -134,7 +164,8 @@ std::vector<ReadReplicaStep> ReadReplicaStepsFor(const NodeConditions& nodes,
       const bool voters_move =
           about_to_move.contains(placement.group_id()) ||
           (!placement.coming().empty() && WhyMoveCannotEnd(&keyspace, placement, nodes).empty());
-      DelaySurplus(placement, need_in(needs.replicas), voters_move, nodes, &need);
+      DelaySurplus(keyspace.policy(), placement, need_in(needs.replicas), voters_move, nodes,
+                   &need);
       auto change = NextChange(placement, need, nodes);
       if (change || has_need) {
         std::string why_not = change ? "" : need.why_unplaced;

@@ -103,12 +103,46 @@ TEST_F(RegionalReconcilerTest, AReadReplicaStaysUntilThatOfItsNewRegionIsFilled)
   EXPECT_EQ(Reader().node_id(), 8U);
 }
 
+TEST_F(RegionalReconcilerTest, AReadReplicaStaysWhileItsNewRegionIsCutOff) {
+  AddNode(8, "ap/8");
+  const kv::v1::ReplicaRef old = Reader();
+  const auto stays_through_a_cut = [&] {
+    for (const bool gone : {false, true}) {
+      Sight(8) = {.gone = gone};
+      Step();
+      ASSERT_THAT(Partitions()[0].read_replicas(), testing::Not(testing::IsEmpty()));
+      ASSERT_EQ(Reader().incarnation(), old.incarnation());
+    }
+    Sight(8) = {.alive = true, .reported = true};
+  };
+  Alter({{"eu", 2}, {"ap", 1}}, {});
+  ASSERT_NO_FATAL_FAILURE(stays_through_a_cut());
+  Alter({{"eu", 3}}, {{"ap", 1}});
+  ASSERT_NO_FATAL_FAILURE(stays_through_a_cut());
+  Run();
+  ASSERT_EQ(Partitions()[0].read_replicas_size(), 2);
+  ASSERT_NO_FATAL_FAILURE(stays_through_a_cut());  // in the middle of the copy
+
+  Sight(old.node_id()) = {};  // nor does a short silence of its own drop it
+  Step();
+  ASSERT_EQ(Partitions()[0].read_replicas_size(), 2);
+  Sight(8).filled.insert(Partitions()[0].read_replicas(1).incarnation());
+  Run();
+  EXPECT_EQ(Reader().node_id(), 8U);
+}
+
 TEST_F(RegionalReconcilerTest, AReadReplicaStaysUntilAVoterNeedsItsNode) {
   Sight(Reader().node_id()).filled.insert(Reader().incarnation());
   Alter({{"us", 3}}, {});
   for (int move = 0; move < 2; ++move) {
     Step();
     Step();
+    const NodeObservations all_alive = sights_;
+    for (uint64_t node = 5; node <= 7; ++node) {
+      Sight(node).alive = node == Reader().node_id();
+    }
+    Step();
+    sights_ = all_alive;
     ASSERT_EQ(Partitions()[0].read_replicas_size(), 1);
     Finish(Partitions()[0].group_id());
   }
