@@ -17,6 +17,9 @@ class Record
         together.incr("count:sidekiq")
       end
     end
+  rescue RedisClient::CommandError
+    # In a long outage Sidekiq cannot store the retry of a failed job, and only logs it.
+    ENV["PATIENT"] ? retry : raise
   end
 end
 
