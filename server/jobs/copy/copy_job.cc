@@ -46,14 +46,15 @@ Duration FenceTimeOf(const kv::v1::Keyspace& source, const kv::v1::Keyspace& tar
          kFenceTimeOfGroup * (source.partitions_size() + target.partitions_size());
 }
 
-// Each source's deduplication rows go to all of its targets, within the pause.
-uint32_t CarriedBytesMax(const kv::v1::Keyspace& source, const kv::v1::Keyspace& target) {
+// Each source's deduplication rows go to all of its targets, within the pause. No pass has shown
+// that there is time for them, so each of the first failed cutovers leaves a quarter.
+uint32_t CarriedBytesMax(const kv::v1::Keyspace& source, const kv::v1::Keyspace& target,
+                         int failed_cutovers) {
   const int most = std::max(source.partitions_size(), target.partitions_size());
   const int sources_of_target = most / target.partitions_size();
-  return IsQuorum(source) || IsQuorum(target)
-             ? 0
-             : static_cast<uint32_t>(std::clamp(
-                   std::min((4 << 20) / most, (1 << 20) / sources_of_target), 4 << 10, 256 << 10));
+  const auto bytes = static_cast<uint32_t>(
+      std::clamp(std::min((4 << 20) / most, (1 << 20) / sources_of_target), 4 << 10, 256 << 10));
+  return IsQuorum(source) || IsQuorum(target) ? 0 : bytes >> (2 * std::min(failed_cutovers, 3));
 }
 
 bool AnyIsOpen(const SourceReader::Answers& targets) {
@@ -163,7 +164,13 @@ Coroutine<> CopyJob::CopyAndCutOver() {
   CO_ASSIGN(const Answers targets, SendUntilAnswered(CopyCommand::KIND_INQUIRE));
   auto sides = CurrentKeyspaces();
   if (sides.ok()) {
+    const bool takes_over = streams_.empty();
     StartStreams(*sides, targets);
+    // The load of a cutover may be what cost the previous meta leader its place.
+    if (takes_over && AllKeysAreCopied()) {
+      failed_cutovers_ = 2;
+      next_fence_ = parts_.clock->Now() + kFenceBackoff.Delay(0);
+    }
   }
   absl::Status settled = absl::UnknownError("");
   while (sides.ok() && !settled.ok()) {
@@ -189,6 +196,7 @@ Coroutine<> CopyJob::CopyAndCutOver() {
     status = co_await ProposeAndAwait(CopyStepOf(CopyStep::KIND_CUT_OVER, *sides->source));
   }
   NoteFence(status);
+  failed_cutovers_ += status.ok() ? 0 : 1;
   LogInfo("copy/fenced", {{"keyspace", sides->source->name()},
                           {"ms", (parts_.clock->Now() - fenced_at) / milliseconds(1)},
                           {"error", std::string(status.message())}});
@@ -232,8 +240,7 @@ Coroutine<> CopyJob::CatchUp() {
     }
     if (is_near) {
       co_await SleepUntil(std::min(next_fence_, parts_.clock->Now() + kShortPass));
-    } else if (std::ranges::all_of(streams_,
-                                   [](const Stream& each) { return each.loaded.keys_done(); })) {
+    } else if (AllKeysAreCopied()) {
       waits_for_ =
           "all keys are copied, and it must catch up with the writes; if it does not, write "
           "less for a while, or raise --snapshot-bytes-per-second";
@@ -248,7 +255,7 @@ Coroutine<> CopyJob::FenceAndLoad(Sides sides) {
       parts_.clock->Now() + FenceTimeOf(*sides.source, *sides.target, *parts_.liveness);
   CopyCommand fence;
   fence.set_kind(CopyCommand::KIND_FENCE);
-  fence.set_request_bytes_max(CarriedBytesMax(*sides.source, *sides.target));
+  fence.set_request_bytes_max(CarriedBytesMax(*sides.source, *sides.target, failed_cutovers_));
   Answers fences;
   CO_TRY(SendToAll(MembersOf(*sides.view, *sides.source, 0, kPartitionsMax), fence, deadline,
                    &fences));

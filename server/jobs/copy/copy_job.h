@@ -101,6 +101,7 @@ class CopyJob {
                                                      uint32_t first, uint32_t count);
 
   void StartStreams(const Sides& sides, const Answers& targets);
+  [[nodiscard]] bool AllKeysAreCopied() const;
   // Copies some pages of each partition, or all that are left if `fences` is not null.
   Coroutine<> Pass(Sides sides, const Answers* fences, MonotonicTime deadline);
   Coroutine<> CopyPages(Sides sides, Stream* stream, const Answers* fences, MonotonicTime deadline);
@@ -124,7 +125,8 @@ class CopyJob {
   bool has_gap_ = false;
   bool may_be_open_;  // the target may already serve clients, so it must not be replaced
   int failed_fences_ = 0;
-  int failures_ = 0;  // since the last progress
+  int failed_cutovers_ = 0;  // those of them that had got past settling
+  int failures_ = 0;         // since the last progress
   MonotonicTime next_fence_{};
   const MonotonicTime began_;
   MonotonicTime progress_at_;

@@ -85,6 +85,10 @@ void CopyJob::StartStreams(const Sides& sides, const Answers& targets) {
   }
 }
 
+bool CopyJob::AllKeysAreCopied() const {
+  return std::ranges::all_of(streams_, [](const Stream& each) { return each.loaded.keys_done(); });
+}
+
 Coroutine<> CopyJob::Pass(Sides sides, const Answers* fences, MonotonicTime deadline) {
   const size_t at_once = std::min<size_t>(
       RecordReads::kCopyReadsMax, kLargestValuesBytes / sides.source->policy().value_bytes_max());

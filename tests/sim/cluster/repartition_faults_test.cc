@@ -1,5 +1,5 @@
-// A keyspace goes through all kinds of copies while clients write, and nodes crash and swap
-// replicas.
+// A keyspace goes through all kinds of copies while clients write, nodes crash and swap replicas,
+// and links are slow.
 #include <gtest/gtest.h>
 
 #include <array>
@@ -124,18 +124,6 @@ class RepartitionFaultsTest : public ::testing::TestWithParam<uint64_t>,
       ASSERT_TRUE(cluster_.IsRunning(each) || cluster_.Start(each).ok());
     }
   }
-  // Returns whether some replica of the keyspace is fenced.
-  bool IsFenced() {
-    bool is_fenced = false;
-    for (uint32_t machine = 1; machine <= cluster_.size(); ++machine) {
-      cluster_.node(machine)->replica_host()->Inspect([&](const ReplicaSpec& spec,
-                                                          const auto& /*node*/, const auto& /*log*/,
-                                                          const auto& meta) {
-        is_fenced = is_fenced || (spec.keyspace == kExpiring && meta.fenced_era() != 0);
-      });
-    }
-    return is_fenced;
-  }
 
   SeededRandom random_;
   std::map<std::string, Model> model_;
@@ -169,6 +157,44 @@ TEST_P(RepartitionFaultsTest, NoWriteIsLostAndNoKeyReturns) {
 }
 
 INSTANTIATE_TEST_SUITE_P(Seeds, RepartitionFaultsTest, ::testing::Range<uint64_t>(1, 5));
+
+// The links are too slow to carry all the request ids within one pause.
+class SlowCutoverTest : public ::testing::Test, protected RepartitioningNodes {
+ protected:
+  SlowCutoverTest() : RepartitioningNodes(/*seed=*/1, /*nodes=*/3) {
+    Begin(kNotKept, /*partitions=*/1);
+    for (int i = 0; i < 6; ++i) {
+      WriteBatch("{n}", 1000);
+    }
+    network_.SetDefaultRule({.bytes_per_second = 300'000});
+    Start({.partitions = 16});
+  }
+
+  void AwaitFence(bool is_fenced) {
+    for (int ms = 0; ms < 30'000 && IsFenced() != is_fenced; ms += 5) {
+      scheduler_.RunFor(milliseconds(5));
+    }
+    ASSERT_EQ(IsFenced(), is_fenced);
+  }
+};
+
+TEST_F(SlowCutoverTest, ALaterOneCarriesFewerRequestIds) {
+  ASSERT_NO_FATAL_FAILURE(AwaitFence(true));
+  ASSERT_NO_FATAL_FAILURE(AwaitFence(false));
+  AwaitEnd();
+}
+
+TEST_F(SlowCutoverTest, ANewMetaLeaderLetsWritesThroughAndThenNeedsOnePause) {
+  ASSERT_NO_FATAL_FAILURE(AwaitFence(true));
+  const uint32_t leader = MachineLeading(0);
+  cluster_.Crash(leader, CrashKind::kPowerLoss);
+  ASSERT_TRUE(cluster_.Start(leader).ok());
+  ASSERT_NO_FATAL_FAILURE(AwaitFence(false));
+  const MonotonicTime lifted = scheduler_.Now();
+  ASSERT_NO_FATAL_FAILURE(AwaitFence(true));
+  EXPECT_GE(scheduler_.Now() - lifted, milliseconds(900));
+  EXPECT_TRUE(Within(2 * kSecond, [this] { return Current().generation() == 1; }));
+}
 
 }  // namespace
 }  // namespace quorate::sim

@@ -108,13 +108,7 @@ TEST_F(RepartitionTest, ARetryAfterTheCutoverIsNotAppliedAgain) {
   Begin(kNotKept, /*partitions=*/2);
   const client::IncrementResult old = Add({});
   for (int i = 0; i < 6; ++i) {  // more answers than are carried over
-    client::BatchOperations operations;
-    for (int key = 0; key < 1000; ++key) {
-      operations.Put("{n}" + KeyOf(key), "");
-    }
-    ASSERT_TRUE(Await<client::BatchResult>([&](auto done) {
-                  client_.core().Batch(kExpiring, operations, {}, done);
-                }).ok());
+    ASSERT_NO_FATAL_FAILURE(WriteBatch("{n}", 1000));
   }
   const client::IncrementResult recent = Add({});
   Repartition({.partitions = 8});

@@ -80,6 +80,28 @@ class RepartitioningNodes : protected WatchingNodes {
     }
     return 0;
   }
+  // Returns whether some replica of the keyspace is fenced.
+  bool IsFenced() {
+    bool is_fenced = false;
+    for (uint32_t machine = 1; machine <= cluster_.size(); ++machine) {
+      cluster_.node(machine)->replica_host()->Inspect([&](const ReplicaSpec& spec,
+                                                          const auto& /*node*/, const auto& /*log*/,
+                                                          const auto& meta) {
+        is_fenced = is_fenced || (spec.keyspace == kExpiring && meta.fenced_era() != 0);
+      });
+    }
+    return is_fenced;
+  }
+  // Leaves a large answer in the deduplication table of the partition that has `tag`.
+  void WriteBatch(const std::string& tag, int keys) {
+    client::BatchOperations operations;
+    for (int key = 0; key < keys; ++key) {
+      operations.Put(tag + KeyOf(key), "");
+    }
+    ASSERT_TRUE(Await<client::BatchResult>([&](auto done) {
+                  client_.core().Batch(kExpiring, operations, {}, done);
+                }).ok());
+  }
   client::WriteResult Remove(const std::string& key) {
     return Await<client::WriteResult>(
         [&](auto done) { client_.core().Delete(kExpiring, key, {.timeout = kTimeout}, done); });
