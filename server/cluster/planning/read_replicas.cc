@@ -22,12 +22,15 @@ ChangeReadReplica ChangeOf(const PartitionPlacement& placement, const ReplicaRef
   return change;
 }
 
+bool IsSurplus(const ReplicaRef& replica, const ReplicaNeed& need) {
+  return std::ranges::count(need.surplus, NodeId(replica.node_id())) != 0;
+}
+
 // Returns whether a wanted read replica is being filled, or can be added now.
 bool GainsReadReplica(const PartitionPlacement& placement, const ReplicaNeed& need,
                       const NodeConditions& nodes) {
   const auto is_being_filled = [&](const ReplicaRef& replica) {
-    return nodes.IsFit(replica) && !nodes.IsFilled(replica) &&
-           std::ranges::count(need.surplus, NodeId(replica.node_id())) == 0;
+    return !IsSurplus(replica, need) && nodes.IsFit(replica) && !nodes.IsFilled(replica);
   };
   return std::ranges::any_of(placement.read_replicas(), is_being_filled) ||
          std::ranges::any_of(need.lacking, [&](NodeId to) {
@@ -38,16 +41,11 @@ bool GainsReadReplica(const PartitionPlacement& placement, const ReplicaNeed& ne
 // Returns whether read replicas are wanted, and none of the wanted ones has its data.
 bool AwaitsReadReplica(const PartitionPlacement& placement, const ReplicaNeed& need,
                        const NodeConditions& nodes) {
-  bool wants_any = !need.lacking.empty() || !need.why_unplaced.empty();
-  for (const ReplicaRef& replica : placement.read_replicas()) {
-    if (std::ranges::count(need.surplus, NodeId(replica.node_id())) == 0) {
-      if (nodes.IsFilled(replica)) {
-        return false;
-      }
-      wants_any = true;
-    }
-  }
-  return wants_any;
+  const bool wants_any = !need.lacking.empty() || !need.why_unplaced.empty() ||
+                         std::cmp_greater(placement.read_replicas_size(), need.surplus.size());
+  return wants_any && std::ranges::none_of(placement.read_replicas(), [&](const ReplicaRef& each) {
+           return !IsSurplus(each, need) && nodes.IsFilled(each);
+         });
 }
 
 bool ShouldDrop(const ReplicaRef& replica, const PartitionPlacement& placement,
@@ -55,7 +53,7 @@ bool ShouldDrop(const ReplicaRef& replica, const PartitionPlacement& placement,
   const NodeId node(replica.node_id());
   const NodeObservation& seen = nodes.ObservationOf(replica);
   if (nodes.IsDamaged(replica) || seen.without_room.contains(replica.incarnation()) ||
-      std::ranges::count(need.surplus, node) != 0) {
+      IsSurplus(replica, need)) {
     return true;
   }
   if (const ReplicaRef* const successor = SuccessorOf(replica, placement)) {
@@ -81,22 +79,29 @@ bool AwaitsSilentNode(const PartitionPlacement& placement, const ReplicaNeed& vo
 
 // Takes those out of `need->surplus` that stay for now, as they may be the only copies outside the
 // voters' region. `voters` is what the voters need.
-void DelaySurplus(const kv::v1::KeyspacePolicy& policy, const PartitionPlacement& placement,
-                  const ReplicaNeed& voters, bool voters_move, const NodeConditions& nodes,
+void DelaySurplus(const kv::v1::Keyspace& keyspace, const PartitionPlacement& placement,
+                  const ReplicaNeed& voters, bool is_about_to_move, const NodeConditions& nodes,
                   ReplicaNeed* need) {
+  if (need->surplus.empty()) {
+    return;
+  }
+  // A voter that cannot move may be waiting for a read replica's node.
+  const bool voters_will_move =
+      is_about_to_move || AwaitsSilentNode(placement, voters, nodes) ||
+      (!placement.coming().empty() && WhyMoveCannotEnd(&keyspace, placement, nodes).empty());
   const auto is_in_the_way = [&voters](NodeId node) {
     return std::ranges::count(voters.lacking, node) != 0;
   };
   const bool any_is_in_the_way = std::ranges::any_of(need->surplus, is_in_the_way);
-  const bool gains_copy = voters_move || GainsReadReplica(placement, *need, nodes) ||
-                          AwaitsSilentNode(placement, voters, nodes);
+  const bool expects_copy = voters_will_move || GainsReadReplica(placement, *need, nodes);
   const bool lacks_copy = any_is_in_the_way || !voters.surplus.empty() ||
                           !placement.coming().empty() || AwaitsReadReplica(placement, *need, nodes);
   std::erase_if(need->surplus, [&](NodeId node) {
     // Where voters may go, one may be waiting for the node or for its disk space.
-    const bool can_wait =
-        nodes.IsInRegions(node, policy) ? any_is_in_the_way && !is_in_the_way(node) : lacks_copy;
-    return (gains_copy || can_wait) && !nodes.ObservationOf(node).IsLost() &&
+    const bool can_wait = nodes.IsInRegions(node, keyspace.policy())
+                              ? any_is_in_the_way && !is_in_the_way(node)
+                              : lacks_copy;
+    return (expects_copy || can_wait) && !nodes.ObservationOf(node).IsLost() &&
            !nodes.IsDrained(node);
   });
 }
@@ -160,12 +165,8 @@ std::vector<ReadReplicaStep> ReadReplicaStepsFor(const NodeConditions& nodes,
         return all.contains(place) ? all.at(place) : ReplicaNeed();
       };
       ReplicaNeed need = need_in(needs.read_replicas);
-      // A voter that cannot move may be waiting for a read replica's node.
-      const bool voters_move =
-          about_to_move.contains(placement.group_id()) ||
-          (!placement.coming().empty() && WhyMoveCannotEnd(&keyspace, placement, nodes).empty());
-      DelaySurplus(keyspace.policy(), placement, need_in(needs.replicas), voters_move, nodes,
-                   &need);
+      DelaySurplus(keyspace, placement, need_in(needs.replicas),
+                   about_to_move.contains(placement.group_id()), nodes, &need);
       auto change = NextChange(placement, need, nodes);
       if (change || has_need) {
         std::string why_not = change ? "" : need.why_unplaced;
