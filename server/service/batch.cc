@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "common/step_pump.h"
+#include "server/replication/applying/request.h"
 #include "server/service/batch_result.h"
 
 namespace quorate {
@@ -232,9 +233,12 @@ void BatchRun::Write(Share& share, const std::vector<int>& stage) {
                   [self = shared_from_this(), &share, &stage](absl::StatusOr<WriteAnswer> answer) {
                     if (answer.ok()) {
                       auto& steps = *answer->result.mutable_steps();
-                      if (std::any_of(steps.begin(), steps.end(),
-                                      [](const auto& step) { return step.answer_too_large(); })) {
+                      // The client sends such a step again, so later ones must not overtake it.
+                      using Step = internal::v1::AppliedResult;
+                      if (std::ranges::any_of(steps, &Step::answer_too_large)) {
                         self->Refuse(share, stage, stage.size(), AnswerTooLarge());
+                      } else if (std::ranges::any_of(steps, &Step::expired_step)) {
+                        self->Refuse(share, stage, stage.size(), RequestIdExpired());
                       }
                       for (int i = 0; i < steps.size() && i < static_cast<int>(stage.size()); ++i) {
                         self->results_[static_cast<size_t>(stage[static_cast<size_t>(i)])] =

@@ -40,6 +40,11 @@ interface Item {
   failure?: Failure;
 }
 
+/** A node calls an old id unknown, since it cannot know that no earlier attempt was applied. */
+function needsNewId(item: Item): boolean {
+  return item.failure?.is("REQUEST_ID_EXPIRED") === true && !item.mayBeApplied;
+}
+
 /** Each part fits into a request, unless it is one operation that is too large. */
 function partsOf(items: Item[]): { items: Item[]; size: number }[] {
   let part = { items: [] as Item[], size: 0 };
@@ -165,17 +170,17 @@ export class IndependentBatch {
     }
     item.failure = Failure.ofAnswer(answer);
     if (item.failure.is("KEY_NOT_FOUND")) item.result = emptyResult(item.operation, answer.error?.receipt);
-    item.mayBeApplied ||= item.operation.writes && item.failure.mayBeApplied;
+    item.mayBeApplied ||= item.operation.writes && item.failure.mayBeApplied && !needsNewId(item);
     this.call.mayBeApplied ||= item.mayBeApplied && this.call.isRepeatable;
   }
 
-  /** Returns only if nothing is left, or what did not fit into the response. */
+  /** Returns only if nothing is left, or less than was sent and nothing that needs a pause. */
   #throwWhatIsLeft(sent: number): void {
     // A later operation must not overtake a write that cannot be repeated.
     const unsure = new Set<string>();
     for (const item of this.#open) {
       if (item.mayBeApplied && !this.call.isRepeatable) unsure.add(item.name);
-      const mayPass = item.failure?.isTransient || item.failure?.is("ANSWER_TOO_LARGE");
+      const mayPass = item.failure?.isTransient || needsNewId(item) || item.failure?.is("ANSWER_TOO_LARGE");
       if (item.result || unsure.has(item.name) || !mayPass) this.#open.delete(item);
     }
     const isStuck = this.#open.size === sent;

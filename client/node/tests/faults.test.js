@@ -201,10 +201,15 @@ testKeys("the parts of a batch that were never sent are not done", async (keys, 
   await assert.rejects(keys.batch(operations, { requestId: results[0].error.requestId }), /batch that was split/);
 });
 
-testKeys("a batch may have more writes than its partition remembers", async (keys) => {
+testKeys("a batch may have more writes than its partition remembers", async (keys, _, context) => {
+  const ids = context.mock.method(keys.cluster, "newRequestId").mock;
   await keys
     .withOptions({ timeoutMs: 4 * PATIENCE_MS })
     .putMany(Array.from({ length: 40_000 }, (_, number) => [`{t}${number}`, ""]));
+  // An id that is too old at its first attempt is replaced.
+  ids.mockImplementationOnce(() => ({ ...ids.calls[0].result, sequence: 1_000_000 }));
+  const [added, read] = await keys.batch([op.increment("{t}n", 1), op.get("{t}n")]);
+  assert.deepEqual([added.number, String(read.value)], [1, "1"]);
 });
 
 testKeys("a later part does not overtake an unknown write", async (keys, _, context) => {

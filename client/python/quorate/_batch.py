@@ -108,6 +108,11 @@ class _Item:
     result: Result | None = None
     failure: Failure | None = None
 
+    @property
+    def needs_new_id(self) -> bool:
+        """A node calls an old id unknown, since it cannot know that no earlier attempt was applied."""
+        return self.failure is not None and self.failure.reason == "REQUEST_ID_EXPIRED" and not self.may_be_applied
+
 
 class IndependentBatch:
     """A batch that is not atomic. It retries the operations that have no outcome yet, each under its own id."""
@@ -160,11 +165,11 @@ class IndependentBatch:
         item.failure = Failure.of_answer(answer)
         if item.failure.reason == "KEY_NOT_FOUND":
             item.result = absence_of(item.operation, answer.error)
-        item.may_be_applied |= item.operation.writes and item.failure.may_be_applied
+        item.may_be_applied |= item.operation.writes and item.failure.may_be_applied and not item.needs_new_id
         self._call.may_be_applied |= item.may_be_applied and self._call.is_repeatable
 
     def _raise_what_is_left(self) -> None:
-        """Returns only if nothing is left, or what did not fit into the response."""
+        """Returns only if nothing is left, or less than was sent and nothing that needs a pause."""
         sent, left = len(self._open), []
         unsure = set()  # a later operation must not overtake a write that cannot be repeated
         for item in self._open:
@@ -172,7 +177,7 @@ class IndependentBatch:
                 if item.may_be_applied and not self._call.is_repeatable:
                     unsure.add(item.operation.key)
                 elif item.operation.key not in unsure and (
-                        item.failure.is_transient or item.failure.reason == "ANSWER_TOO_LARGE"):
+                        item.failure.is_transient or item.needs_new_id or item.failure.reason == "ANSWER_TOO_LARGE"):
                     left.append(item)
         self._open = left
         self._end_overtaken_gets()

@@ -114,6 +114,18 @@ class LibraryTest(KeyspaceTest):
         self.assertEqual([type(each.error) for each in raised.exception.results],
                          [type(None), quorate.ConditionFalseError])
 
+    def test_a_batch_gets_a_new_id_if_its_first_is_too_old(self):
+        cluster = self.keys._inner._cluster
+        self.keys.put("{t}", "")
+        new_id = cluster.new_request_id
+        old = {"cluster_time_us": new_id()["cluster_time_us"]}
+        with unittest.mock.patch.object(cluster, "new_request_id") as ids:
+            ids.side_effect = lambda count: new_id(count) | (old if ids.call_count == 1 else {})
+            self.keys.put_many({f"{{t}}{number}": "" for number in range(40_000)})
+            ids.reset_mock()
+            results = self.keys.batch([op.increment("{t}n"), op.get("{t}n")])
+        self.assertEqual((results[0].number, results[1].value, ids.call_count), (1, b"1", 2))
+
     def test_a_transaction_runs_again_whatever_it_raised_on_stale_values(self):
         seen = []
 
