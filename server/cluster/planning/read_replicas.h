@@ -2,8 +2,9 @@
 //
 // A read replica moves in two steps: its successor is added, and it is dropped once that has its
 // data. After a change of regions, a healthy surplus one likewise stays until the new copies are
-// made, unless a voter may be waiting for its node or its disk space. Nothing is dropped while the
-// voters lack a healthy majority, since a read replica may then be the last copy.
+// made, unless a voter of its own partition may be waiting for its node or its disk space. Nothing
+// is dropped while the voters lack a healthy majority, since a read replica may then be the last
+// copy.
 #ifndef SERVER_CLUSTER_PLANNING_READ_REPLICAS_H_
 #define SERVER_CLUSTER_PLANNING_READ_REPLICAS_H_
 

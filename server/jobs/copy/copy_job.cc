@@ -28,6 +28,7 @@ constexpr Duration kStepRetryTime = seconds(2);
 constexpr Duration kFenceTime = seconds(2);
 constexpr int kFenceRoundTrips = 12;
 constexpr Duration kFenceTimeOfGroup = milliseconds(2);
+constexpr int kReductionsMax = 3;
 // After a pass this short, little is left to copy while writes are fenced.
 constexpr Duration kShortPass = milliseconds(100);
 constexpr Duration kCopyStuckAfter = seconds(30);
@@ -47,14 +48,14 @@ Duration FenceTimeOf(const kv::v1::Keyspace& source, const kv::v1::Keyspace& tar
 }
 
 // Each source's deduplication rows go to all of its targets, within the pause. No pass has shown
-// that there is time for them, so each of the first failed cutovers leaves a quarter.
+// that there is time for them, so a cutover carries a quarter as many as the failed one before it.
 uint32_t CarriedBytesMax(const kv::v1::Keyspace& source, const kv::v1::Keyspace& target,
-                         int failed_cutovers) {
+                         int reductions) {
   const int most = std::max(source.partitions_size(), target.partitions_size());
   const int sources_of_target = most / target.partitions_size();
   const auto bytes = static_cast<uint32_t>(
       std::clamp(std::min((4 << 20) / most, (1 << 20) / sources_of_target), 4 << 10, 256 << 10));
-  return IsQuorum(source) || IsQuorum(target) ? 0 : bytes >> (2 * std::min(failed_cutovers, 3));
+  return IsQuorum(source) || IsQuorum(target) ? 0 : bytes >> (2 * reductions);
 }
 
 bool AnyIsOpen(const SourceReader::Answers& targets) {
@@ -168,7 +169,7 @@ Coroutine<> CopyJob::CopyAndCutOver() {
     StartStreams(*sides, targets);
     // The load of a cutover may be what cost the previous meta leader its place.
     if (takes_over && AllKeysAreCopied()) {
-      failed_cutovers_ = 2;
+      reductions_ = kReductionsMax;
       next_fence_ = parts_.clock->Now() + kFenceBackoff.Delay(0);
     }
   }
@@ -196,7 +197,7 @@ Coroutine<> CopyJob::CopyAndCutOver() {
     status = co_await ProposeAndAwait(CopyStepOf(CopyStep::KIND_CUT_OVER, *sides->source));
   }
   NoteFence(status);
-  failed_cutovers_ += status.ok() ? 0 : 1;
+  reductions_ = std::min(reductions_ + (status.ok() ? 0 : 1), kReductionsMax);
   LogInfo("copy/fenced", {{"keyspace", sides->source->name()},
                           {"ms", (parts_.clock->Now() - fenced_at) / milliseconds(1)},
                           {"error", std::string(status.message())}});
@@ -255,7 +256,7 @@ Coroutine<> CopyJob::FenceAndLoad(Sides sides) {
       parts_.clock->Now() + FenceTimeOf(*sides.source, *sides.target, *parts_.liveness);
   CopyCommand fence;
   fence.set_kind(CopyCommand::KIND_FENCE);
-  fence.set_request_bytes_max(CarriedBytesMax(*sides.source, *sides.target, failed_cutovers_));
+  fence.set_request_bytes_max(CarriedBytesMax(*sides.source, *sides.target, reductions_));
   Answers fences;
   CO_TRY(SendToAll(MembersOf(*sides.view, *sides.source, 0, kPartitionsMax), fence, deadline,
                    &fences));

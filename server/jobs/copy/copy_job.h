@@ -125,8 +125,8 @@ class CopyJob {
   bool has_gap_ = false;
   bool may_be_open_;  // the target may already serve clients, so it must not be replaced
   int failed_fences_ = 0;
-  int failed_cutovers_ = 0;  // those of them that had got past settling
-  int failures_ = 0;         // since the last progress
+  int reductions_ = 0;  // of the deduplication rows that a cutover carries
+  int failures_ = 0;    // since the last progress
   MonotonicTime next_fence_{};
   const MonotonicTime began_;
   MonotonicTime progress_at_;
