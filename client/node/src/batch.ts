@@ -159,7 +159,15 @@ export class IndependentBatch {
         [failure.text, failure.detail.field] = [renumber(failure.text), renumber(failure.detail.field)];
       throw failure;
     });
-    for (const [at, item] of sent.entries()) this.#take(item, response.results[at] as BatchResult);
+    const expired = new Map<string, Failure | undefined>();
+    for (const [at, item] of sent.entries()) {
+      this.#take(item, response.results[at] as BatchResult);
+      if (!item.result && needsNewId(item)) {
+        expired.set(item.name, item.failure);
+      } else if (!item.operation.writes && expired.has(item.name)) {
+        [item.result, item.failure] = [undefined, expired.get(item.name)]; // a node before 0.4.0 has run it
+      }
+    }
     this.#throwWhatIsLeft(sent.length);
   }
 
@@ -185,9 +193,9 @@ export class IndependentBatch {
     }
     const isStuck = this.#open.size === sent;
     this.#endOvertakenGets();
-    for (const item of this.#open) {
-      if (item.failure?.isTransient || isStuck) throw item.failure;
-    }
+    const failures = [...this.#open].map((item) => item.failure);
+    const failure = failures.find((each) => each?.isTransient) ?? (isStuck ? failures[0] : undefined);
+    if (failure) throw failure;
   }
 
   #endOvertakenGets(): void {

@@ -6,6 +6,7 @@ const { PATIENCE_MS, errorOf, startRelay, testKeys, until } = require("./fixture
 
 const NOT_DONE = { name: "NotDoneError", reason: "ABORTED", cause: "why" };
 const UNKNOWN = { ...NOT_DONE, name: "UnknownOutcomeError" };
+const REQUEST_ID_EXPIRED = 20; // in errors.proto
 
 /** Returns a client that has written through `used`, and knows `other`. */
 async function behindRelays(context, name) {
@@ -210,6 +211,20 @@ testKeys("a batch may have more writes than its partition remembers", async (key
   ids.mockImplementationOnce(() => ({ ...ids.calls[0].result, sequence: 1_000_000 }));
   const [added, read] = await keys.batch([op.increment("{t}n", 1), op.get("{t}n")]);
   assert.deepEqual([added.number, String(read.value)], [1, "1"]);
+});
+
+testKeys("an expired write repeats later gets, and ends no other retry", async (keys, _, context) => {
+  let second;
+  onBatchAnswer(context, keys, ({ results }) => {
+    if (!second) return;
+    Object.assign(results[0], { code: 9, error: { reason: REQUEST_ID_EXPIRED } });
+    Object.assign(results[1], second);
+    second = undefined;
+  });
+  second = { value: Buffer.from("old") }; // as an older node answers
+  assert.equal(String((await keys.batch([op.put("a", "new"), op.get("a")]))[1].value), "new");
+  second = { code: 14, message: "lost" };
+  assert.equal((await keys.batch([op.put("a", "1"), op.increment("b", 1)]))[1].number, 1);
 });
 
 testKeys("a later part does not overtake an unknown write", async (keys, _, context) => {

@@ -17,6 +17,7 @@
 #include "gtest/gtest.h"
 #include "proto/error_detail.h"
 #include "server/entry/admission.h"
+#include "server/service/batch_result.h"
 #include "server/service/key_value_service.h"
 #include "server/service/validate.h"
 #include "tests/fakes/fake_replica_host.h"
@@ -289,6 +290,19 @@ TEST_F(AnyNodeServiceTest, NoWriteOvertakesAReadThatDidNotFitTheAnswer) {
   EXPECT_TRUE(asked_.empty());
   EXPECT_THAT(results_, testing::ElementsAre("done", "REASON_ANSWER_TOO_LARGE OUTCOME_NOT_DONE",
                                              "REASON_ANSWER_TOO_LARGE OUTCOME_NOT_DONE"));
+}
+
+TEST_F(AnyNodeServiceTest, NoReadOvertakesAWriteWhoseIdHasExpired) {
+  AddPut(0);
+  AddGet(0);
+  Batch();
+  internal::v1::ForwardedResponse answer;
+  *answer.mutable_batch()->add_results() = RefusedResult(
+      MakeError(kv::v1::REASON_REQUEST_ID_EXPIRED, kv::v1::OUTCOME_UNKNOWN, "too old"));
+  Take().done(std::move(answer));
+  EXPECT_TRUE(asked_.empty());
+  EXPECT_THAT(results_, testing::ElementsAre("REASON_REQUEST_ID_EXPIRED OUTCOME_UNKNOWN",
+                                             "REASON_REQUEST_ID_EXPIRED OUTCOME_NOT_DONE"));
 }
 
 }  // namespace
