@@ -408,6 +408,24 @@ TEST_F(BatchCallTest, AnIdThatWasNeverUsedIsRenewedWhenExpired) {
   EXPECT_EQ(sequences.size(), 4u);
 }
 
+// A node before 0.4.0 goes on behind a write whose id has expired.
+TEST_F(BatchCallTest, AGetThatRanBehindAnExpiredWriteIsSentAgain) {
+  AnswerEach([answers = 0](const auto&, const auto&) mutable -> std::optional<kv::v1::BatchResult> {
+    switch (++answers) {
+      case 1:
+        return Refusal(kv::v1::REASON_REQUEST_ID_EXPIRED, kv::v1::OUTCOME_UNKNOWN);
+      case 2:
+        return Refusal(kv::v1::REASON_KEY_NOT_FOUND);
+      default:
+        return std::nullopt;
+    }
+  });
+  const BatchResult result = Run(BatchOperations().Put(Key(0), "a").Get(Key(0)).Get(Key(0, 1)));
+  EXPECT_TRUE(result.operations[1].ok()) << result.operations[1].status;
+  EXPECT_EQ(result.operations[1].attempts, 2);
+  EXPECT_EQ(result.operations[2].attempts, 1);
+}
+
 TEST_F(BatchCallTest, ValuesThatDidNotFitAreAskedForAtOnce) {
   transport_.batch = [&](const std::string& address, const kv::v1::BatchRequest& request) {
     one_ = [&](const auto&, const std::string& key) {

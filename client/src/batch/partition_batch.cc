@@ -133,19 +133,25 @@ void PartitionBatch::OnResults(const Target& target,
                                int* next) {
   absl::Status failure;
   std::vector<Item> left;
-  std::set<std::string_view> unsure;  // keys with a write that may still be applied
+  std::set<std::string_view> unsure;   // keys with a write that may still be applied
+  std::set<std::string_view> expired;  // keys with a write that is sent again under a new id
   for (Item& item : left_) {
     kv::v1::BatchResult& result = *results->Mutable((*next)++);
     NoteReceipt(target, result.receipt());
     const std::string& key = call_->operation(item.position).key;
     absl::Status refusal;
-    if (Take(item, result, &refusal)) {
+    if (!item.write && expired.contains(key)) {
+      left.push_back(item);  // a node before 0.4.0 has run it, and it has missed that write
+    } else if (Take(item, result, &refusal)) {
       if (!repeatable() && call_->result(item.position).outcome == Outcome::kUnknown) {
         unsure.insert(key);
       }
     } else if (unsure.contains(key)) {
       EndAfterUnknownWrite(item, refusal);
     } else {
+      if (item.write && ReasonOf(refusal) == kv::v1::REASON_REQUEST_ID_EXPIRED) {
+        expired.insert(key);
+      }
       left.push_back(item);
       failure.Update(refusal);
     }
