@@ -127,7 +127,7 @@ export class IndependentBatch {
       const invalid = error instanceof NotDoneError && /^operations\[(\d+)/.exec(error.field)?.[1];
       const ofOthers = invalid ? SKIPPED : this.call.failure;
       for (const item of this.#open) item.failure = String(item.index) === invalid ? this.call.failure : ofOthers;
-      return ofOthers;
+      return ofOthers?.is("REQUEST_ID_EXPIRED") ? undefined : ofOthers; // the next part has a new id
     }
   }
 
@@ -194,7 +194,8 @@ export class IndependentBatch {
     const isStuck = this.#open.size === sent;
     this.#endOvertakenGets();
     const failures = [...this.#open].map((item) => item.failure);
-    const failure = failures.find((each) => each?.isTransient) ?? (isStuck ? failures[0] : undefined);
+    const obstacle = failures.find((each) => each?.is("REQUEST_ID_EXPIRED")) ?? failures[0];
+    const failure = failures.find((each) => each?.isTransient) ?? (isStuck ? obstacle : undefined);
     if (failure) throw failure;
   }
 

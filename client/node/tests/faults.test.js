@@ -6,7 +6,7 @@ const { PATIENCE_MS, errorOf, startRelay, testKeys, until } = require("./fixture
 
 const NOT_DONE = { name: "NotDoneError", reason: "ABORTED", cause: "why" };
 const UNKNOWN = { ...NOT_DONE, name: "UnknownOutcomeError" };
-const REQUEST_ID_EXPIRED = 20; // in errors.proto
+const [REQUEST_ID_EXPIRED, ANSWER_TOO_LARGE] = [20, 25]; // in errors.proto
 
 /** Returns a client that has written through `used`, and knows `other`. */
 async function behindRelays(context, name) {
@@ -214,17 +214,17 @@ testKeys("a batch may have more writes than its partition remembers", async (key
 });
 
 testKeys("an expired write repeats later gets, and ends no other retry", async (keys, _, context) => {
-  let second;
+  const [expired, tooLarge] = [REQUEST_ID_EXPIRED, ANSWER_TOO_LARGE].map((reason) => ({ code: 9, error: { reason } }));
+  const lost = { code: 14, message: "lost" };
+  const changes = [];
   onBatchAnswer(context, keys, ({ results }) => {
-    if (!second) return;
-    Object.assign(results[0], { code: 9, error: { reason: REQUEST_ID_EXPIRED } });
-    Object.assign(results[1], second);
-    second = undefined;
+    for (const [at, change] of (changes.shift() ?? []).entries()) Object.assign(results[at], change);
   });
-  second = { value: Buffer.from("old") }; // as an older node answers
-  assert.equal(String((await keys.batch([op.put("a", "new"), op.get("a")]))[1].value), "new");
-  second = { code: 14, message: "lost" };
-  assert.equal((await keys.batch([op.put("a", "1"), op.increment("b", 1)]))[1].number, 1);
+  changes.push([tooLarge, expired, { value: Buffer.from("old") }]); // as an older node answers
+  assert.equal(String((await keys.batch([op.get("x"), op.put("a", "new"), op.get("a")]))[2].value), "new");
+  changes.push([expired, lost], [expired], [expired]);
+  const { results } = await errorOf(keys.batch([op.put("a", "1"), ...Array(1024).fill(op.increment("b", 1))]));
+  assert.deepEqual([results[0].error.name, results[1].number, results[1024].number], ["NotDoneError", 1, 1024]);
 });
 
 testKeys("a later part does not overtake an unknown write", async (keys, _, context) => {

@@ -191,7 +191,7 @@ class IndependentBatch:
             if failure.is_transient:
                 raise failure
         if failures and len(left) == sent:
-            raise failures[0]
+            raise next((each for each in failures if each.reason == "REQUEST_ID_EXPIRED"), failures[0])
 
     def _end_overtaken_gets(self) -> None:
         written = set()

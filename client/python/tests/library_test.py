@@ -25,7 +25,7 @@ from quorate._runtime import finish
 
 NODE = os.environ["QUORATE_NODE"]
 PATIENCE_S = 60
-REQUEST_ID_EXPIRED = 20  # in errors.proto
+REQUEST_ID_EXPIRED, ANSWER_TOO_LARGE = 20, 25  # in errors.proto
 
 
 def wait_until(condition):
@@ -127,7 +127,7 @@ class LibraryTest(KeyspaceTest):
             results = self.keys.batch([op.increment("{t}n"), op.get("{t}n")])
         self.assertEqual((results[0].number, results[1].value, ids.call_count), (1, b"1", 2))
 
-    def batch_with_first_expired(self, operations, second_code):
+    def batch_with_expired_write(self, operations, last_code):
         """Changes the first answer as an older node might give it."""
         node = self.keys._inner._cluster.current
         call, answers = node.call, []
@@ -136,18 +136,19 @@ class LibraryTest(KeyspaceTest):
             response = await call(method, *rest)
             if method == "KeyValue.Batch" and not answers:
                 answers.extend(response.results)
-                answers[0].code, answers[0].error.reason = 9, REQUEST_ID_EXPIRED
-                answers[1].code, answers[1].value = second_code, b"old"
+                for answer, reason in zip(answers, (ANSWER_TOO_LARGE, REQUEST_ID_EXPIRED)):
+                    answer.code, answer.error.reason = 9, reason
+                answers[2].code, answers[2].value = last_code, b"old"
             return response
 
         with unittest.mock.patch.object(node, "call", changed):
-            return self.keys.batch(operations)
+            return self.keys.batch([op.get("x"), *operations])[1:]
 
     def test_a_get_is_repeated_with_the_expired_write_before_it(self):
-        self.assertEqual(self.batch_with_first_expired([op.put("a", "new"), op.get("a")], 0)[1].value, b"new")
+        self.assertEqual(self.batch_with_expired_write([op.put("a", "new"), op.get("a")], 0)[1].value, b"new")
 
     def test_an_expired_write_does_not_end_the_retries_of_another(self):
-        self.assertEqual(self.batch_with_first_expired([op.put("a", "1"), op.increment("b")], 14)[1].number, 1)
+        self.assertEqual(self.batch_with_expired_write([op.put("a", "1"), op.increment("b")], 14)[1].number, 1)
 
     def test_a_transaction_runs_again_whatever_it_raised_on_stale_values(self):
         seen = []

@@ -426,6 +426,27 @@ TEST_F(BatchCallTest, AGetThatRanBehindAnExpiredWriteIsSentAgain) {
   EXPECT_EQ(result.operations[2].attempts, 1);
 }
 
+// Method: the keys answer differently, as they can once a repartitioning has parted them.
+TEST_F(BatchCallTest, AWriteThatMayBeAppliedKeepsItsIdBesideAnExpiredOne) {
+  AnswerEach([answers = 0](const auto&, const auto&) mutable -> std::optional<kv::v1::BatchResult> {
+    switch (++answers) {
+      case 1:
+      case 3:
+        return Refusal(kv::v1::REASON_REQUEST_ID_EXPIRED, kv::v1::OUTCOME_UNKNOWN);
+      case 2:
+        return Refusal(kv::v1::REASON_LEADER_LOST, kv::v1::OUTCOME_UNKNOWN);
+      default:
+        return std::nullopt;
+    }
+  });
+  const BatchResult result = Run(BatchOperations().Put(Key(0), "a").Put(Key(0, 1), "b"));
+  EXPECT_EQ(result.operations[0].outcome, Outcome::kNotDone);
+  EXPECT_EQ(result.operations[1].outcome, Outcome::kDone);
+  ASSERT_EQ(transport_.batches.size(), 2u);
+  EXPECT_EQ(transport_.batches[1].request.operations(1).sequence(),
+            transport_.batches[0].request.operations(1).sequence());
+}
+
 TEST_F(BatchCallTest, ValuesThatDidNotFitAreAskedForAtOnce) {
   transport_.batch = [&](const std::string& address, const kv::v1::BatchRequest& request) {
     one_ = [&](const auto&, const std::string& key) {

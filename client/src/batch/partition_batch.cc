@@ -132,6 +132,7 @@ void PartitionBatch::OnResults(const Target& target,
                                google::protobuf::RepeatedPtrField<kv::v1::BatchResult>* results,
                                int* next) {
   absl::Status failure;
+  absl::Status of_maybe_applied;
   std::vector<Item> left;
   std::set<std::string_view> unsure;   // keys with a write that may still be applied
   std::set<std::string_view> expired;  // keys with a write that is sent again under a new id
@@ -153,10 +154,15 @@ void PartitionBatch::OnResults(const Target& target,
         expired.insert(key);
       }
       left.push_back(item);
-      failure.Update(refusal);
+      (item.maybe_applied ? of_maybe_applied : failure).Update(refusal);
     }
   }
   left_ = std::move(left);
+  // After a repartitioning a share spans partitions, which may answer differently. No other
+  // refusal may renew the id of a write that may be applied.
+  if (!of_maybe_applied.ok()) {
+    failure = std::move(of_maybe_applied);
+  }
   if (ReasonOf(failure) == kv::v1::REASON_ANSWER_TOO_LARGE) {
     // Each request reads, or touches, at least one value, so this ends.
     OnPartlyServed(target);

@@ -180,12 +180,11 @@ void ForwardedBatch::OnAnswer(NodeId node_id, const Shares& shares,
 bool ForwardedBatch::Take(NodeId node_id, Share& share, std::vector<kv::v1::BatchResult> results) {
   std::vector<int> left;
   absl::Status refusal;
-  absl::Status expired;  // the client may send that write again, so no later stage may run
   for (size_t i = 0; i < results.size(); ++i) {
     kv::v1::BatchResult& result = results[i];
     const int position = share.open[i];
     if (result.error().reason() == kv::v1::REASON_REQUEST_ID_EXPIRED) {
-      expired = StatusIn(result);
+      share.expired = StatusIn(result);
     }
     // A read can be taken back, a write cannot.
     if (WasEvaluated(result) &&
@@ -203,7 +202,7 @@ bool ForwardedBatch::Take(NodeId node_id, Share& share, std::vector<kv::v1::Batc
     share.search.Refused(node_id, std::move(refusal));
     return true;
   }
-  refusal.Update(expired);
+  refusal.Update(share.expired);
   if (!refusal.ok()) {
     Refuse(share, refusal);
     return false;

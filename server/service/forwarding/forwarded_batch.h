@@ -37,6 +37,7 @@ class ForwardedBatch : public std::enable_shared_from_this<ForwardedBatch> {
     BatchStages stages{};
     size_t next = 0;          // index of the next stage
     std::vector<int> open{};  // positions in the current stage that have no result yet
+    absl::Status expired{};   // the client may send that write again, so no later stage may run
   };
   using Shares = std::vector<Share*>;
 

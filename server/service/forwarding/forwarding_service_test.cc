@@ -292,16 +292,21 @@ TEST_F(AnyNodeServiceTest, NoWriteOvertakesAReadThatDidNotFitTheAnswer) {
                                              "REASON_ANSWER_TOO_LARGE OUTCOME_NOT_DONE"));
 }
 
+// Method: the other write of its stage has to be asked of a second node.
 TEST_F(AnyNodeServiceTest, NoReadOvertakesAWriteWhoseIdHasExpired) {
+  AddPut(0);
   AddPut(0);
   AddGet(0);
   Batch();
   internal::v1::ForwardedResponse answer;
   *answer.mutable_batch()->add_results() = RefusedResult(
       MakeError(kv::v1::REASON_REQUEST_ID_EXPIRED, kv::v1::OUTCOME_UNKNOWN, "too old"));
+  *answer.mutable_batch()->add_results() =
+      RefusedResult(MakeError(kv::v1::REASON_NOT_LEADER, kv::v1::OUTCOME_NOT_DONE, "elsewhere"));
   Take().done(std::move(answer));
+  Serve();
   EXPECT_TRUE(asked_.empty());
-  EXPECT_THAT(results_, testing::ElementsAre("REASON_REQUEST_ID_EXPIRED OUTCOME_UNKNOWN",
+  EXPECT_THAT(results_, testing::ElementsAre("REASON_REQUEST_ID_EXPIRED OUTCOME_UNKNOWN", "done",
                                              "REASON_REQUEST_ID_EXPIRED OUTCOME_NOT_DONE"));
 }
 
