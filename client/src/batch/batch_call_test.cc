@@ -426,6 +426,25 @@ TEST_F(BatchCallTest, AGetThatRanBehindAnExpiredWriteIsSentAgain) {
   EXPECT_EQ(result.operations[2].attempts, 1);
 }
 
+// Method: the only value that fits the answer is one that the library has to read again.
+TEST_F(BatchCallTest, AValueThatDidNotFitDoesNotKeepAnIdFromBeingRenewed) {
+  AnswerEach([answers = 0](const auto&, const auto&) mutable -> std::optional<kv::v1::BatchResult> {
+    switch (++answers) {
+      case 1:
+        return Refusal(kv::v1::REASON_ANSWER_TOO_LARGE);
+      case 2:
+        return Refusal(kv::v1::REASON_REQUEST_ID_EXPIRED, kv::v1::OUTCOME_UNKNOWN);
+      default:
+        return std::nullopt;
+    }
+  });
+  const BatchResult result = Run(BatchOperations().Get(Key(0, 1)).Put(Key(0), "a").Get(Key(0)));
+  EXPECT_EQ(result.operations[1].outcome, Outcome::kDone);
+  ASSERT_EQ(transport_.batches.size(), 2u);
+  EXPECT_NE(transport_.batches[1].request.operations(1).sequence(),
+            transport_.batches[0].request.operations(1).sequence());
+}
+
 // Method: the keys answer differently, as they can once a repartitioning has parted them.
 TEST_F(BatchCallTest, AWriteThatMayBeAppliedKeepsItsIdBesideAnExpiredOne) {
   AnswerEach([answers = 0](const auto&, const auto&) mutable -> std::optional<kv::v1::BatchResult> {

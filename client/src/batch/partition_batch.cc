@@ -133,6 +133,7 @@ void PartitionBatch::OnResults(const Target& target,
                                int* next) {
   absl::Status failure;
   absl::Status of_maybe_applied;
+  absl::Status of_expired;
   std::vector<Item> left;
   std::set<std::string_view> unsure;   // keys with a write that may still be applied
   std::set<std::string_view> expired;  // keys with a write that is sent again under a new id
@@ -152,22 +153,26 @@ void PartitionBatch::OnResults(const Target& target,
     } else {
       if (item.write && ReasonOf(refusal) == kv::v1::REASON_REQUEST_ID_EXPIRED) {
         expired.insert(key);
+        of_expired = refusal;
       }
       left.push_back(item);
       (item.maybe_applied ? of_maybe_applied : failure).Update(refusal);
     }
   }
+  const bool none_ended = left.size() == left_.size();
   left_ = std::move(left);
   // After a repartitioning a share spans partitions, which may answer differently. No other
   // refusal may renew the id of a write that may be applied.
   if (!of_maybe_applied.ok()) {
     failure = std::move(of_maybe_applied);
   }
-  if (ReasonOf(failure) == kv::v1::REASON_ANSWER_TOO_LARGE) {
+  if (ReasonOf(failure) != kv::v1::REASON_ANSWER_TOO_LARGE) {
+    OnAttemptEnd(target, failure);
+  } else if (none_ended && !of_expired.ok()) {
+    OnAttemptEnd(target, of_expired);  // the values that did fit were read behind that write
+  } else {
     // Each request reads, or touches, at least one value, so this ends.
     OnPartlyServed(target);
-  } else {
-    OnAttemptEnd(target, failure);
   }
 }
 
