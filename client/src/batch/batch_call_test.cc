@@ -466,6 +466,31 @@ TEST_F(BatchCallTest, AWriteThatMayBeAppliedKeepsItsIdBesideAnExpiredOne) {
             transport_.batches[0].request.operations(1).sequence());
 }
 
+// Method: the second write loses its first answer, so no id is renewed. The third is refused twice.
+TEST_F(BatchCallTest, AnIdThatCannotBeRenewedEndsNoOperationThatCanBeRetried) {
+  AnswerEach([answers = 0](const auto&, const auto&) mutable -> std::optional<kv::v1::BatchResult> {
+    switch (++answers) {
+      case 1:
+      case 4:
+      case 7:
+      case 9:
+        return Refusal(kv::v1::REASON_REQUEST_ID_EXPIRED, kv::v1::OUTCOME_UNKNOWN);
+      case 2:
+        return Refusal(kv::v1::REASON_LEADER_LOST, kv::v1::OUTCOME_UNKNOWN);
+      case 3:
+      case 6:
+        return Refusal(kv::v1::REASON_NO_LEADER);
+      default:
+        return std::nullopt;
+    }
+  });
+  const BatchResult result =
+      Run(BatchOperations().Put(Key(0), "a").Put(Key(0, 1), "b").Put(Key(0, 2), "c"));
+  EXPECT_EQ(result.operations[0].outcome, Outcome::kNotDone);
+  EXPECT_EQ(result.operations[1].outcome, Outcome::kDone);
+  EXPECT_EQ(result.operations[2].outcome, Outcome::kDone);
+}
+
 TEST_F(BatchCallTest, ValuesThatDidNotFitAreAskedForAtOnce) {
   transport_.batch = [&](const std::string& address, const kv::v1::BatchRequest& request) {
     one_ = [&](const auto&, const std::string& key) {

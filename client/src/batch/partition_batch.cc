@@ -1,6 +1,8 @@
 #include "client/src/batch/partition_batch.h"
 
+#include <algorithm>
 #include <iterator>
+#include <map>
 #include <set>
 #include <string>
 #include <string_view>
@@ -95,7 +97,7 @@ void PartitionBatch::EndOvertakenReads(const absl::Status& status) {
   left_.assign(left.rbegin(), left.rend());
 }
 
-bool PartitionBatch::Take(Item& item, kv::v1::BatchResult& result, absl::Status* refusal) {
+bool PartitionBatch::Take(Item& item, kv::v1::BatchResult& result) {
   absl::Status status = StatusOfAnswer(result);
   BatchOperationResult& to = call_->result(item.position);
   if (status.ok()) {
@@ -108,7 +110,7 @@ bool PartitionBatch::Take(Item& item, kv::v1::BatchResult& result, absl::Status*
   const bool ends =
       decision.action == Action::kGiveUp && end.reason != kv::v1::REASON_ANSWER_TOO_LARGE;
   if (!ends) {
-    *refusal = std::move(status);
+    item.refusal = std::move(status);
     return false;
   }
   Fill(std::move(result), &to);
@@ -119,61 +121,67 @@ bool PartitionBatch::Take(Item& item, kv::v1::BatchResult& result, absl::Status*
   return true;
 }
 
-void PartitionBatch::EndAfterUnknownWrite(const Item& item, const absl::Status& status) {
+void PartitionBatch::EndAfterUnknownWrite(const Item& item) {
   // At another node it could overtake the earlier write, which would undo it, or be missed by a
   // get.
   BatchOperationResult& to = call_->result(item.position);
-  to.reason = PublicReason(status);
+  to.reason = PublicReason(item.refusal);
   to.outcome = item.maybe_applied ? Outcome::kUnknown : Outcome::kNotDone;
-  to.status = status;
+  to.status = item.refusal;
 }
 
 void PartitionBatch::OnResults(const Target& target,
                                google::protobuf::RepeatedPtrField<kv::v1::BatchResult>* results,
                                int* next) {
-  absl::Status failure;
-  absl::Status of_maybe_applied;
-  absl::Status of_expired;
   std::vector<Item> left;
-  std::set<std::string_view> unsure;   // keys with a write that may still be applied
-  std::set<std::string_view> expired;  // keys with a write that is sent again under a new id
+  std::set<std::string_view> unsure;  // keys with a write that may still be applied
+  // Keys with a write that is sent again under a new id, and its refusal.
+  std::map<std::string_view, absl::Status> expired;
   for (Item& item : left_) {
     kv::v1::BatchResult& result = *results->Mutable((*next)++);
     NoteReceipt(target, result.receipt());
     const std::string& key = call_->operation(item.position).key;
-    absl::Status refusal;
     if (!item.write && expired.contains(key)) {
-      left.push_back(item);  // a node before 0.4.0 has run it, and it has missed that write
-    } else if (Take(item, result, &refusal)) {
+      item.refusal = expired[key];  // a node before 0.4.0 has run it, and it has missed that write
+      left.push_back(item);
+    } else if (Take(item, result)) {
       if (!repeatable() && call_->result(item.position).outcome == Outcome::kUnknown) {
         unsure.insert(key);
       }
     } else if (unsure.contains(key)) {
-      EndAfterUnknownWrite(item, refusal);
+      EndAfterUnknownWrite(item);
     } else {
-      if (item.write && ReasonOf(refusal) == kv::v1::REASON_REQUEST_ID_EXPIRED) {
-        expired.insert(key);
-        of_expired = refusal;
+      if (item.write && ReasonOf(item.refusal) == kv::v1::REASON_REQUEST_ID_EXPIRED) {
+        expired[key] = item.refusal;
       }
       left.push_back(item);
-      (item.maybe_applied ? of_maybe_applied : failure).Update(refusal);
     }
   }
-  const bool none_ended = left.size() == left_.size();
+  const bool some_ended = left.size() < left_.size();
   left_ = std::move(left);
-  // After a repartitioning a share spans partitions, which may answer differently. No other
-  // refusal may renew the id of a write that may be applied.
-  if (!of_maybe_applied.ok()) {
-    failure = std::move(of_maybe_applied);
-  }
-  if (ReasonOf(failure) != kv::v1::REASON_ANSWER_TOO_LARGE) {
-    OnAttemptEnd(target, failure);
-  } else if (none_ended && !of_expired.ok()) {
-    OnAttemptEnd(target, of_expired);  // the values that did fit were read behind that write
+  const absl::Status refusal = DecidingRefusal(some_ended);
+  if (ReasonOf(refusal) == kv::v1::REASON_ANSWER_TOO_LARGE) {
+    OnPartlyServed(target);  // each request reads or touches at least one value, so this ends
   } else {
-    // Each request reads, or touches, at least one value, so this ends.
-    OnPartlyServed(target);
+    OnAttemptEnd(target, refusal);
   }
+}
+
+absl::Status PartitionBatch::DecidingRefusal(bool some_ended) const {
+  const auto priority = [some_ended](const Item& item) {
+    switch (ReasonOf(item.refusal)) {
+      case kv::v1::REASON_ANSWER_TOO_LARGE:
+        // If nothing ended, the values that did fit were read behind an expired write.
+        return some_ended ? 2 : 0;
+      case kv::v1::REASON_REQUEST_ID_EXPIRED:
+        return 1;  // it ends all items if the id cannot be renewed, so the others go first
+      default:
+        // The operation must learn of a write that may be applied, or it would renew its id.
+        return item.maybe_applied ? 4 : 3;
+    }
+  };
+  const auto deciding = std::ranges::max_element(left_, {}, priority);
+  return deciding == left_.end() ? absl::OkStatus() : deciding->refusal;
 }
 
 void PartitionBatch::Finish(OperationResult ended) {

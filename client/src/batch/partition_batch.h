@@ -38,6 +38,8 @@ class PartitionBatch final : public Operation {
     bool write = false;
     // Some attempt may have been applied.
     bool maybe_applied = false;
+    // Why the last answer did not finish it.
+    absl::Status refusal{};
   };
 
   void Send(const Target& target, const AttemptHeader& attempt, MonotonicTime deadline) override;
@@ -49,9 +51,12 @@ class PartitionBatch final : public Operation {
   // see that later write.
   void EndOvertakenReads(const absl::Status& status);
   // Ends an operation that was refused after a write of its key whose outcome stays unknown.
-  void EndAfterUnknownWrite(const Item& item, const absl::Status& status);
-  // Returns true if the item is finished. Otherwise `refusal` says why it needs a retry.
-  bool Take(Item& item, kv::v1::BatchResult& result, absl::Status* refusal);
+  void EndAfterUnknownWrite(const Item& item);
+  // Returns true if the item is finished. Otherwise its refusal says why it needs a retry.
+  bool Take(Item& item, kv::v1::BatchResult& result);
+  // Returns the refusal that decides how the remaining items are retried, or OK if none remains.
+  // They can differ, because a share spans several partitions after a repartitioning.
+  [[nodiscard]] absl::Status DecidingRefusal(bool some_ended) const;
 
   const std::shared_ptr<BatchCall> call_;
   std::vector<Item> left_;
