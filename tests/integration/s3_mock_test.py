@@ -132,7 +132,7 @@ class S3MockTest(cluster.ClusterTest):
                              "does not answer; [12] attempts")
 
     def test_a_long_history_costs_little_more_than_a_tenth_of_it(self):
-        """QUORATE_FOLLOWED_DAYS=365 prints the figures of docs/internals/backups.md."""
+        """Prints the requests and memory of each command. QUORATE_FOLLOWED_DAYS sets the length of the history."""
         def cost(*words):
             self.bucket.requests = self.bucket.listed = 0
             result = cluster.run(["time", "-f", "%M", *self.command(*words, output="plain")], timeout=10 * PATIENCE_S)
