@@ -17,6 +17,14 @@ Duration ClampedMicros(int64_t time_us) {
   return std::chrono::microseconds(std::clamp(time_us, -kCenturyUs, kCenturyUs));
 }
 
+// Whether `node` was removed, and a member listens at its address. Heartbeats for it would go on
+// for ever, and that member would close its connection to itself again and again.
+bool IsReplaced(const kv::v1::Node& node, const ClusterView& view) {
+  return node.removed() && std::ranges::any_of(view.state().nodes(), [&node](const auto& other) {
+           return !other.node().removed() && other.node().peer_address() == node.peer_address();
+         });
+}
+
 }  // namespace
 
 // Known nodes are addressed by id, so that a node which took over another's address drops the
@@ -56,7 +64,7 @@ void ClusterStateGossip::SendHeartbeats(const ClusterView* view, std::set<std::s
     }
     for (const internal::v1::NodeRecord& record : view->state().nodes()) {
       const NodeId node_id(record.node().node_id());
-      if (node_id != parts_.own->id()) {
+      if (node_id != parts_.own->id() && !IsReplaced(record.node(), *view)) {
         addresses.erase(parts_.addresses->Resolve(node_id));
         SendHeartbeat(node_id, envelope);
       }
