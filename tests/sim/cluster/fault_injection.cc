@@ -41,6 +41,7 @@ absl::Status SimCluster::Inject(const Fault& fault) {
   const bool is_there = node >= 1 && node <= size();
   bool met = false;
   if (damage_.undisturbed && Disturbs(fault)) {
+    ++counts_.held_back;
     return absl::OkStatus();
   }
   switch (fault.kind) {

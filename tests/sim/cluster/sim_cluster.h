@@ -45,6 +45,8 @@ struct FaultCounts {
   uint64_t nodes_replaced = 0;
   // Leases that had run out when their node went on after a pause, so that it refused a read.
   uint64_t leases_refused = 0;
+  // Faults that did not come, because a node was recovering from a loss that only its peers knew.
+  uint64_t held_back = 0;
 
   // Faults that met somebody, by their first word (fault_schedule.h); what only heals is not here.
   std::map<std::string, uint64_t> injected;
