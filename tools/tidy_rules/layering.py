@@ -1,4 +1,4 @@
-"""Who may include whom. A layer knows the ones below it and none above (docs/internals/architecture.md)."""
+"""Who may include whom. A layer knows the ones below it and none above (server/README.md)."""
 
 import re
 

@@ -382,7 +382,7 @@ void AddNodeCommand(Command& root) {
       {"kvctl node drain 3 --dry-run", "show the planned moves"},
       {"kvctl node drain 3 --wait", "return when node 3 can be stopped for good"},
       {"kvctl node drain 3 --leaders --wait", "prepare for work that slows node 3 down"},
-      {"kvctl node drain 3 --undo", "allow replicas on it again; none move back by themselves"}};
+      {"kvctl node drain 3 --undo", "allow replicas on it again"}};
 
   Command& remove =
       node.Add("remove", "Remove a node from the cluster for good", RunNodeRemove, flags);

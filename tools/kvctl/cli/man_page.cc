@@ -57,8 +57,8 @@ void AddCommands(const CommandInfo& command, const std::string& name, man::RoffP
 void AddEnvironment(man::RoffPage* page) {
   page->Section("Environment");
   page->Paragraph(
-      "Each flag can be set by a variable: --some-flag by KVCTL_SOME_FLAG. The command line "
-      "overrides the environment, which overrides the context.");
+      "Most flags can be set by a variable, which their help names: --some-flag by "
+      "KVCTL_SOME_FLAG. The command line overrides the environment, which overrides the context.");
   page->Item("KVCTL_TTL", "Applies to put, incr and touch only.");
   page->Item("KVCTL_EVENT_KIND, _KEYSPACE, _KEY, _KEY_B64, _VERSION",
              "Set for the command of watch; _KEY only where the key has no NUL.");
