@@ -28,23 +28,20 @@ class Part:
 class Workload:
     about: str
     parts: tuple
-    uses_redis: bool = False  # its clients need the nodes' Redis ports
+    partitions: int = 4
 
     @property
-    def partitions(self) -> int:
-        return 1 if self.uses_redis else 4
-
-    def can_meet(self, nemesis: str) -> bool:
-        return not (self.uses_redis and nemesis == "repartition")
+    def uses_redis(self) -> bool:
+        return any(part.kind == "redis" for part in self.parts)
 
     def users(self):
         """Of the program outside of the cluster."""
-        return 6 if len(self.parts) == 1 else 2
+        return 6 if len(self.parts) == 1 else 2 if len(self.parts) <= 4 else 1
 
 
 QUORUM = ("--replication", "quorum")
 SLOPPY = (*QUORUM, "--on-partition", "sloppy")
-REDIS = ("--routing", "redis", "--scripts", "on")
+REDIS = ("--routing", "redis-cluster", "--scripts", "on")
 ONE = ("--read", "one")
 
 
@@ -73,7 +70,7 @@ WORKLOADS = {
         Part("register", label="PC/EC"), Part("session", (("--read", "any"),), "PC/EL"),
         Part("latest", (SLOPPY,), "PA/EC"), Part("latest", ((*SLOPPY, *ONE),), "PA/EL"))),
     "redis": Workload("Redis pipelines, transactions and scripts, on few keys with short ttls",
-                      (Part("redis", (REDIS, (*REDIS, "--lease", "off"))),), uses_redis=True),
+                      (Part("redis", (REDIS, (*REDIS, "--lease", "off"))),)),
 }
 
 
@@ -85,22 +82,22 @@ class Clients:
         self.guests = []  # (program, its file)
         self.first = None
 
-    def start(self, nodes):
+    def start(self, nodes, guest_programs=BIN):
         guest_paths = [f"{self.path}.{node.name}" for node in nodes]
-        self.first = self.program((), self.path, "--users", str(self.run.workload.users()),
+        self.first = self.program((), BIN, self.path, "--users", str(self.run.workload.users()),
                                   *(word for path in guest_paths for word in ("--with", path)))
         # The accounts of a bank are there then.
         if self.first.stdout.readline() != b"ready\n":
             raise SystemExit(f"no clients: {self.first.communicate()[1].decode()}")
         for number, (node, path) in enumerate(zip(nodes, guest_paths), 1):
-            self.guests.append((self.program(node.inside(), path, "--users", "1",
+            self.guests.append((self.program(node.inside(), guest_programs, path, "--users", "1",
                                              "--guest", f"{number}:{node.name}"), path))
 
-    def program(self, inside, path, *more):
-        if self.run.workload.uses_redis:
+    def program(self, inside, programs, path, *more):
+        if self.part.kind == "redis":
             more += ("--resp", ",".join(self.run.redis_endpoints))
         return children.start(
-            [*inside, os.path.join(BIN, "history_load"), self.run.endpoints, self.keyspace, path,
+            [*inside, os.path.join(programs, "history_load"), self.run.endpoints, self.keyspace, path,
              str(self.run.options.seed), "--workload", self.part.kind, *more],
             stdout=subprocess.PIPE, stderr=subprocess.PIPE)
 

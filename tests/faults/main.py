@@ -14,12 +14,15 @@ sys.path[:0] = [HERE, os.path.join(os.path.dirname(HERE), "integration")]
 import limits  # noqa: E402
 import matrix  # noqa: E402
 import nemeses  # noqa: E402
+import regions  # noqa: E402
 import wired  # noqa: E402
 from clients import WORKLOADS  # noqa: E402
 from cluster import SEVERAL_LOOPS, TREE, missing_program  # noqa: E402
 from run import Run, RunOptions  # noqa: E402
 
 RIGHT, WRONG, USAGE = 0, 1, 2
+SOAK_NEMESES = ["kill", "restart", "pause", "wipe", "move", "repartition", "region", "isolate", "bridge", "lossy",
+                "slow-sync", "flood", "overload"]
 
 
 def list_of(known, what):
@@ -50,6 +53,11 @@ def parse(arguments):
                         help="default: build/faults of the tree")
     parser.add_argument("--matrix", action="store_true",
                         help="all pairs of workload and nemesis in few runs; goes on where it was ended")
+    parser.add_argument("--soak", action="store_true",
+                        help="all features at once on six nodes in three regions, by default for an hour; it also "
+                             "restores a backup, and judges whether the nodes' memory, threads, files and disk level off")
+    parser.add_argument("--upgrade-from", choices=["0.3.0"], metavar="RELEASE",
+                        help="with --soak: the nodes begin as 0.3.0, whose libraries and kvctl stay in use")
     parser.add_argument("--proxies", action="store_true",
                         help="nodes speak through TCP proxies, as they do where the system gives them no networks of "
                              "their own")
@@ -59,6 +67,9 @@ def parse(arguments):
                         help="with --endpoints: breaks things (FILE begin) and mends them (FILE end)")
     options = parser.parse_args(arguments)
     refuse_what_makes_no_sense(parser, options)
+    if options.soak:
+        options.workload, options.nodes = "soak", regions.NODES_MIN
+        options.nemesis, options.seconds = options.nemesis or SOAK_NEMESES, options.seconds or 3600
     options.nemesis = options.nemesis or ["script" if options.script else "none" if options.endpoints else "kill"]
     options.workload = options.workload or "register"
     options.nodes, options.seconds = options.nodes or 3, options.seconds or 60
@@ -71,12 +82,18 @@ def refuse_what_makes_no_sense(parser, options):
     """Rather than pass over words that were meant for something."""
     def refuse(option, why):
         if getattr(options, option) is not None:
-            parser.error(f"--{option}: {why}")
+            parser.error(f"--{option.replace('_', '-')}: {why}")
     if options.matrix:
         for option in ("workload", "nemesis", "seconds", "endpoints", "script"):
             refuse(option, "--matrix plays all there is, on clusters of its own")
-    workload = WORKLOADS[options.workload or "register"]
-    if workload.uses_redis:
+    if options.soak:
+        for option in ("workload", "nodes", "endpoints"):
+            refuse(option, "--soak plays its own workloads, on six nodes that it starts")
+        if options.matrix or options.proxies:
+            parser.error("--soak: goes with neither --matrix nor --proxies")
+    else:
+        refuse("upgrade_from", "is for --soak")
+    if WORKLOADS[options.workload or "register"].uses_redis:
         refuse("endpoints", "the workload redis starts a cluster of its own")
     if options.endpoints:
         if options.proxies:
@@ -95,9 +112,7 @@ def refuse_what_makes_no_sense(parser, options):
     if options.nodes is not None and options.nodes not in range(3, 10):
         parser.error("--nodes: 3 to 9; each key has three replicas")
     for name in options.nemesis or []:
-        if not workload.can_meet(name):
-            parser.error(f"--nemesis: {name} does not apply to the workload {options.workload}")
-        least = 0 if options.endpoints else nemeses.ALL[name].nodes_min
+        least = 0 if options.endpoints or options.soak else nemeses.ALL[name].nodes_min
         if (options.nodes or 3) < least:
             parser.error(f"--nemesis: {name} takes {least} nodes; --nodes {least}")
     if options.seconds is not None and options.seconds < 1:
@@ -115,10 +130,17 @@ def play(options):
             print(f"skipped: {name}: missing capability: {what}", flush=True)
         if len(lacking) == len(options.nemesis):
             return RIGHT
-    run = Run(RunOptions(workload=options.workload, nemesis=[each for each in options.nemesis if each not in lacking],
-                         nodes=options.nodes, seconds=options.seconds, seed=options.seed,
-                         endpoints=options.endpoints, script=options.script, lacking=lacking),
-              os.path.join(options.out, time.strftime("%Y%m%d-%H%M%S")))
+    kind = Run
+    if options.soak:
+        import soak  # it needs Debian's python3-grpcio, and no other run does
+        if missing := soak.lacking(options.upgrade_from):
+            print(f"skipped: soak: missing capability: {missing}", flush=True)
+            return RIGHT
+        kind = soak.Soak
+    run = kind(RunOptions(workload=options.workload, nemesis=[each for each in options.nemesis if each not in lacking],
+                          nodes=options.nodes, seconds=options.seconds, seed=options.seed, endpoints=options.endpoints,
+                          script=options.script, upgrade_from=options.upgrade_from, lacking=lacking),
+               os.path.join(options.out, time.strftime("%Y%m%d-%H%M%S")))
     return RIGHT if run.play()["verdict"] == "right" else WRONG
 
 

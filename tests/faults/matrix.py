@@ -22,7 +22,7 @@ def plan(seed, nodes):
     parts = RUNS_MAX // len(WORKLOADS)
     runs = []
     for workload in WORKLOADS:
-        order = [name for name in rng.sample(names, len(names)) if WORKLOADS[workload].can_meet(name)]
+        order = rng.sample(names, len(names))
         runs += [(workload, order[part::parts]) for part in range(parts)]
     return rng.sample(runs, len(runs))  # so that the first ones show something of all
 

@@ -15,12 +15,13 @@ import flood
 import limits
 import memory
 import network
+import overload
 import regions
 import repair
 import syscalls
 import wired
 from repair import kvctl
-from victims import leader_of, minority, names_of, node_at, running, start
+from victims import leader_of, minority, mortal, names_of, node_at, running, start
 
 
 @dataclasses.dataclass
@@ -69,7 +70,7 @@ def prepare(node, needed):
 # ---- Processes.
 
 def killed(nodes):
-    nodes = running(nodes)
+    nodes = mortal(nodes)
     if not nodes:
         return None
     for node in nodes:
@@ -98,7 +99,7 @@ def restart(run):
     """Nobody waits for its end: if `pause` stopped it, it hears SIGTERM when it is woken, and who wakes it
     would be waiting here."""
     node = run.rng.choice(run.nodes)
-    if not running([node]):
+    if not mortal([node]):
         return None
     node.signal(signal.SIGTERM)
 
@@ -112,24 +113,25 @@ def restart(run):
 
 def move(run):
     """A replica goes to a node that has none of its partition, and goes on by itself."""
-    partition = str(run.rng.randrange(run.workload.partitions))
-    listed, described = kvctl("node", "list"), kvctl("partition", "describe", "faults", partition)
+    keyspace, partition = run.rng.choice(run.keyspaces), str(run.rng.randrange(run.workload.partitions))
+    listed, described = kvctl("node", "list"), kvctl("partition", "describe", keyspace, partition)
     held = [each["node"] for each in described["replicas"]] if described else []
     free = [each["id"] for each in listed["nodes"] if each["id"] not in held and not each["drained"]] if listed else []
     if not held or not free:
         return None
     leaving, coming = run.rng.choice(held), run.rng.choice(free)
-    if kvctl("partition", "move", "faults", partition, "--from", str(leaving), "--to", str(coming)) is None:
+    if kvctl("partition", "move", keyspace, partition, "--from", str(leaving), "--to", str(coming),
+             programs=run.rng.choice(run.programs)) is None:
         return None
     names = [node_at(run, listed, each).name for each in (leaving, coming)]
-    return {"what": f"partition {partition} moves from {names[0]} to {names[1]}", "mend": lambda: None}
+    return {"what": f"partition {partition} of {keyspace} moves from {names[0]} to {names[1]}", "mend": lambda: None}
 
 
 def repartitioned(run):
     """A copy into another number of partitions begins. It is cancelled, or goes on by itself."""
     keyspace = run.rng.choice(run.keyspaces)
     partitions = run.rng.choice((4, 8, 16))  # `move` needs the first four
-    begun = kvctl("keyspace", "alter", keyspace, "--partitions", str(partitions))
+    begun = kvctl("keyspace", "alter", keyspace, "--partitions", str(partitions), programs=run.rng.choice(run.programs))
     if begun is None or not begun["changed"]:
         return None
     what = f"{keyspace} is copied into {partitions} partitions"
@@ -157,7 +159,7 @@ def wiped(run):
     if listed is None:
         return None
     node = run.rng.choice(run.nodes)
-    if node.disk is not None and not node.disk.has_power:
+    if node.is_spared or (node.disk is not None and not node.disk.has_power):
         return None
     lose_folder(run, node, repair.id_of(node, listed))
     return {"what": f"folder lost: {node.name}", "mend": lambda: start(node)}
@@ -337,6 +339,8 @@ ALL = {
     "flap": Nemesis("a cut that comes and goes every few hundred milliseconds", network.flapping, NETWORK),
     "slow": Nemesis("packets between nodes take 50 ± 20 ms more", network.slow, NETWORK | {"nfqueue"}),
     "flood": Nemesis("thousands of connections to a node, silent or with garbage", flooded),
+    "overload": Nemesis("another keyspace gets far more writes than the nodes can take", overload.begin,
+                        lasts=overload.LASTS_S),
     "power": Nemesis("a minority loses power, and what was not synced", lambda run: without_power(minority(run)),
                      DISKS, (0.1, 1)),
     "power-all": Nemesis("all nodes lose power at once", lambda run: without_power(run.nodes), DISKS, (0.1, 1)),

@@ -1,5 +1,6 @@
 """The operator: does for nodes whose folders are lost what docs/operating/nodes.md says, and tells when all is whole."""
 
+import concurrent.futures
 import contextlib
 import json
 import os
@@ -13,11 +14,13 @@ HEARD_MS = 3000
 # The cluster's state changes when a replica begins to be rebuilt, and when it is done. Of its own replicas,
 # which are small, kvctl shows nothing in between.
 SETTLED_S = 3
+# A look at all partitions must end before the next routine change of the state, such as that of a backup.
+KVCTLS_AT_ONCE = 8
 
 
-def kvctl(*words):
+def kvctl(*words, programs=BIN):
     """Its answer; None when there is none."""
-    answer = run_program([os.path.join(BIN, "kvctl"), "--timeout", "2s", "--output", "json", *words])
+    answer = run_program([os.path.join(programs, "kvctl"), "--timeout", "2s", "--output", "json", *words])
     return json.loads(answer.output) if answer.code == 0 else None
 
 
@@ -78,7 +81,8 @@ def has_all(run):
     status, listed = kvctl("status"), listed_partitions(run)
     if not (status and listed):
         return False
-    partitions = [kvctl("partition", "describe", keyspace, str(number)) for keyspace, number in listed]
+    with concurrent.futures.ThreadPoolExecutor(KVCTLS_AT_ONCE) as pool:
+        partitions = list(pool.map(lambda each: kvctl("partition", "describe", each[0], str(each[1])), listed))
     if None in partitions or not is_whole(status, partitions, len(run.nodes)):
         return False
     time.sleep(SETTLED_S)

@@ -44,6 +44,7 @@ class RunOptions:
     seed: int
     endpoints: str = None
     script: str = None
+    upgrade_from: str = None  # a release; only for a soak
     lacking: dict = dataclasses.field(default_factory=dict)  # nemeses that were wanted → why they are left out
 
 
@@ -53,17 +54,19 @@ def nemesis_of(name):
 
 class Run:
 
-    def __init__(self, options, folder):
+    def __init__(self, options, folder, workload=None):
         self.options = options
         self.folder = os.path.abspath(folder)
         self.rng = random.Random(options.seed)
         self.needed = frozenset().union(*(nemesis_of(name).needs for name in options.nemesis))
+        self.calm_s = CALM_S
+        self.programs = [BIN]  # the folders of the kvctl that an operator may use
         self.cluster = None
         self.faults = []  # as the report shows them
         self.policies = []  # of the keyspaces
         self.redis_endpoints = []
         self.lost = []  # ids of nodes whose folders are gone
-        self.workload = WORKLOADS[options.workload]
+        self.workload = workload or WORKLOADS[options.workload]
         self.names = [part.label or part.kind for part in self.workload.parts]
         self.keyspaces = [KEYSPACE + (f"-{number}" if number else "") for number in range(len(self.workload.parts))]
         self.next = None  # the nemesis that waits until all else is mended
@@ -107,12 +110,15 @@ class Run:
 
     def prepare(self, node):
         if self.workload.uses_redis:
-            endpoint, command = f"{node.host}:{cluster.free_ports(1)[0]}", node.command
-            node.command = lambda *more: command("--resp", f"{endpoint}={KEYSPACE}", *more)
-            self.redis_endpoints.append(endpoint)
+            self.give_redis_port(node, KEYSPACE)
         if "region" in self.options.nemesis:
             regions.give_zone(node, self.nodes)
         nemeses.prepare(node, self.needed)
+
+    def give_redis_port(self, node, keyspace):
+        endpoint, command = f"{node.host}:{cluster.free_ports(1)[0]}", node.command
+        node.command = lambda *more: command("--resp", f"{endpoint}={keyspace}", *more)
+        self.redis_endpoints.append(endpoint)
 
     @property
     def nodes(self):
@@ -132,10 +138,12 @@ class Run:
         parts = [Clients(self, part, keyspace) for part, keyspace in zip(self.workload.parts, self.keyspaces)]
         try:
             for clients in parts:
-                self.create(clients.keyspace, self.rng.choice(clients.part.policies))
+                policy = self.rng.choice(clients.part.policies)
+                placement = regions.flags_for(policy, self.rng) if "region" in self.options.nemesis else ()
+                self.create(clients.keyspace, (*policy, *placement))
                 with limits.step(f"the clients of {clients.keyspace} start"):
                     clients.start(self.nodes if self.cluster else [])
-            self.break_things(parts)
+            self.break_things(parts, self.options.seconds)
             return [clients.finish() for clients in parts]
         finally:
             try:
@@ -152,8 +160,6 @@ class Run:
                 self.end(fault)
 
     def create(self, keyspace, policy):
-        if "region" in self.options.nemesis:
-            policy = (*policy, *regions.flags_for(policy, self.rng))
         self.policies.append(" ".join(policy))
         created = cluster.run([os.path.join(BIN, "kvctl"), "--timeout", "60s", "--output", "json", "keyspace", "create",
                                keyspace, "--partitions", str(self.workload.partitions), *policy])
@@ -173,12 +179,13 @@ class Run:
     def path(self, name):
         return os.path.join(self.folder, name)
 
-    def break_things(self, parts):
+    def break_things(self, parts, seconds):
         """Each nemesis of the mix at its own pace; in the end all is mended."""
-        end = time.monotonic() + self.options.seconds
+        self.is_over = False
+        end = time.monotonic() + seconds
         last_end = end + MORE_S
         number = itertools.count()  # what is due at one moment comes in the order it was planned
-        due = [(time.monotonic() + self.rng.uniform(*CALM_S), next(number), name, None)
+        due = [(time.monotonic() + self.rng.uniform(*self.calm_s), next(number), name, None)
                for name in self.options.nemesis if name != "none"]
         while not any(clients.have_ended() for clients in parts):
             now = time.monotonic()
@@ -198,7 +205,7 @@ class Run:
                 pause = CALM_S if fault is None else nemesis_of(name).lasts
             else:
                 self.end(fault)
-                fault, pause = None, CALM_UNDISTURBED_S if nemesis_of(name).undisturbed else CALM_S
+                fault, pause = None, CALM_UNDISTURBED_S if nemesis_of(name).undisturbed else self.calm_s
             heapq.heappush(due, (time.monotonic() + self.rng.uniform(*pause), next(number), name, fault))
         self.mend_all()
         if self.cluster is not None:
@@ -259,8 +266,12 @@ class Run:
         return self.save({**dataclasses.asdict(self.options), "verdict": verdict, "policies": {}, "reasons": [why],
                           "checkers": {}, "counts": {}, "faults": self.faults, **self.measured()})
 
+    def labels(self):
+        """Of each keyspace, in the report."""
+        return self.names
+
     def measured(self):
-        labels = self.names if len(self.names) > 1 else [""]
+        labels = self.labels() if len(self.keyspaces) > 1 else [""]
         paths = {label: self.path(f"{keyspace}.jsonl") for label, keyspace in zip(labels, self.keyspaces)}
         return measure.measure({label: path for label, path in paths.items() if os.path.exists(path)}, self.faults)
 
@@ -270,7 +281,7 @@ class Run:
         verdict = "right" if codes == {0} else "wrong" if WRONG in codes else "not judged"
         names = self.names
         several = len(names) > 1
-        result = {**dataclasses.asdict(self.options), "verdict": verdict, "policies": dict(zip(names, self.policies)),
+        result = {**dataclasses.asdict(self.options), "verdict": verdict, "policies": dict(zip(self.labels(), self.policies)),
                   "reasons": [f"{name}: {reason}" if several else reason
                               for name, (_, _, reasons) in zip(names, ended) for reason in reasons],
                   "checkers": {name: counts.pop("checkers", {}) for name, (_, counts, _) in zip(names, ended)},

@@ -35,6 +35,10 @@ def running(nodes):
     return [node for node in nodes if node.process.poll() is None]
 
 
+def mortal(nodes):
+    return [node for node in running(nodes) if not node.is_spared]
+
+
 def start(node):
     """Another nemesis may have done it."""
     if node.process.poll() is not None:

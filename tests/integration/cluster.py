@@ -138,6 +138,7 @@ class Node:
     disk = None  # of its own (tests/faults/disks.py)
     programs = None  # another folder than BIN to take kvd from
     resp_port = 0  # of the Redis port; 0: off
+    is_spared = False  # tests/faults keeps its process alive, to see whether that grows
 
     def __init__(self, folder, name):
         self.name = name

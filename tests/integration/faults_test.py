@@ -39,7 +39,7 @@ from run import Run, RunOptions  # noqa: E402
 SECONDS = 12
 RUNS = (("register", "kill,halves"), ("append", "isolate-leader,pause,repartition"), ("quorum", "one-way,kill"),
         ("bank", "power-all"), ("pacelc", "isolate,kill"), ("session", "halves,slow", "--proxies"),
-        ("redis", "kill,isolate-leader,pause"))
+        ("redis", "kill,isolate-leader,pause,repartition"))
 
 
 def write_script(folder, text):
@@ -83,7 +83,7 @@ class FaultsTest(ClusterTest):
     def test_usage(self):
         for words in (("--workload", "nonsense"), ("--nemesis", "kill,nonsense"), ("--script", "/bin/true"),
                       ("--nemesis", "kill,ring", "--nodes", "3"), ("--nemesis", "move", "--nodes", "3"),
-                      ("--workload", "redis", "--nemesis", "repartition"),
+                      ("--soak", "--workload", "bank"), ("--soak", "--nodes", "3"), ("--upgrade-from", "0.3.0"),
                       ("--workload", "redis", "--endpoints", "a:1"),
                       ("--nemesis", "script"), ("--matrix", "--workload", "bank"), ("--matrix", "--endpoints", "a:1"),
                       ("--endpoints", "a:1", "--nemesis", "kill"), ("--endpoints", "a:1", "--script", "not-there")):
@@ -303,7 +303,7 @@ class ScriptTest(unittest.TestCase):
     def test_whatever_ends_the_run_all_is_mended(self):
         run = self.run_with("")
         with mock.patch.object(run, "create"), mock.patch.object(clients.Clients, "start"), \
-                mock.patch.object(run, "break_things", side_effect=lambda _: (run.begin("script"), self.interrupt())):
+                mock.patch.object(run, "break_things", side_effect=lambda *_: (run.begin("script"), self.interrupt())):
             self.assertRaises(KeyboardInterrupt, run.work)
         self.assertEqual(self.calls(), ["begin", "end"])
 

@@ -17,6 +17,7 @@ from typing import Any
 
 import grpc
 
+import children
 from cluster import BIN, PATIENCE_S, TREE, Cluster, ClusterTest, free_ports, wait_until
 from plain_grpc import CHANNEL_OPTIONS
 
@@ -25,16 +26,27 @@ Json = dict[str, Any]
 HERE = os.path.dirname(os.path.abspath(__file__))
 PYTHON = [os.environ.get("QUORATE_PYTHON", sys.executable), "-B"]
 ENVIRONMENT = {**os.environ, **({} if "QUORATE_PYTHON" in os.environ else {"PYTHONPATH": f"{TREE}/client/python"})}
-DRIVERS = {"c++": [f"{BIN}/library_driver"], "python": [*PYTHON, f"{HERE}/library_driver.py", "blocking"],
-           "asyncio": [*PYTHON, f"{HERE}/library_driver.py", "asyncio"], "node": ["node", f"{HERE}/library_driver.js"]}
 LARGE_MESSAGES = [("grpc.max_receive_message_length", -1)]
 
 
+def drivers_in(tree: object) -> dict[str, list[str]]:
+    """Those that need no compiler."""
+    driver = f"{tree}/tests/integration/library_driver"
+    return {"python": [*PYTHON, f"{driver}.py", "blocking"], "asyncio": [*PYTHON, f"{driver}.py", "asyncio"],
+            "node": ["node", f"{driver}.js"]}
+
+
+DRIVERS = {"c++": [f"{BIN}/library_driver"], **drivers_in(TREE)}
+
+
 class Driver:
-    def __init__(self, library: str, **connection: object) -> None:
+    def __init__(self, library: str, tree: str | None = None, **connection: object) -> None:
+        """`tree` has the drivers and packages of a release."""
         self.library = library
-        self.process = subprocess.Popen([*DRIVERS[library], json.dumps({"timeout_ms": 60_000, **connection})],
-                                        stdin=subprocess.PIPE, stdout=subprocess.PIPE, env=ENVIRONMENT, text=True)
+        command = (drivers_in(tree) if tree else DRIVERS)[library]
+        environment = {**ENVIRONMENT, "PYTHONPATH": f"{tree}/client/python"} if tree else ENVIRONMENT
+        self.process = children.start([*command, json.dumps({"timeout_ms": 60_000, **connection})],
+                                      stdin=subprocess.PIPE, stdout=subprocess.PIPE, env=environment, text=True)
 
     def send(self, keyspace: str, command: Json) -> None:
         print(json.dumps({"keyspace": keyspace, **command}), file=self.process.stdin, flush=True)
@@ -143,7 +155,7 @@ class LibraryTest(ClusterTest):
         for relay in self.relays:
             relay.share_lost, relay.methods = share, methods
 
-    def start_drivers(self, **connection: object) -> list[Driver]:
+    def start_drivers(self, **connection: Any) -> list[Driver]:
         """Unless `connection` has endpoints, each knows of the first node only."""
         if "endpoints" not in connection:
             connection["endpoints"] = self.relays[0].address if self.relays else self.nodes.nodes[0].address

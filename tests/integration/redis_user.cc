@@ -74,7 +74,8 @@ class RedisUser final : public HistoryUser {
                                         .session = session_,
                                         .node = endpoint_}),
                         sim::RedisRequest::Parse(text).value());
-      bytes += sent.back().second.Encode(group, kClockRateMax);
+      // The hash tag keeps a group in one partition of a redis-cluster keyspace.
+      bytes += sent.back().second.Encode("{" + group + "}", kClockRateMax);
     }
     if (send(socket_, bytes.data(), bytes.size(), MSG_NOSIGNAL) != std::ssize(bytes)) {
       Disconnect();

@@ -20,6 +20,7 @@ import sys
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 PROGRAMS = ("kvd", "kvctl", "history_load")
+DRIVERS = ("tests/integration/library_driver.py", "tests/integration/library_driver.js")
 COMPILER = "clang++-19"
 # 0.1.0 compiles only with Debian 12's.
 FIRST_LIBRARIES = {
@@ -81,6 +82,14 @@ def unpack(release: Release, target: pathlib.Path, *paths: str) -> None:
     """The files get the commit's time, so that unpacking them again makes nothing compile anew."""
     archive = subprocess.check_output(["git", "archive", release.commit, *paths], cwd=ROOT)
     subprocess.run(["tar", "-x", "-C", target], input=archive, check=True)
+
+
+def unpack_packages(release: Release, target: pathlib.Path) -> None:
+    """The Python and Node.js packages, ready for use, and their drivers (libraries.py)."""
+    unpack(release, target, "client/python", "client/node", *DRIVERS)
+    modules = target / "client/node/node_modules"
+    modules.symlink_to(ROOT / "client/node/node_modules")
+    subprocess.run([modules / ".bin/tsc", "--project", modules.parent, "--noCheck"], check=True)
 
 
 def folder(release: Release) -> pathlib.Path:

@@ -14,7 +14,7 @@ import released
 from cluster import PATIENCE_S
 
 RELEASE = released.RELEASES["0.3.0"]
-PROGRAMS = [f"tests/integration/library_{name}" for name in ("driver.py", "driver.js", "scenarios.py")]
+SCENARIOS = "tests/integration/library_scenarios.py"
 
 
 class ReleasedPackagesTest(libraries.LibraryTest):
@@ -25,28 +25,19 @@ class ReleasedPackagesTest(libraries.LibraryTest):
         except released.Missing as missing:
             self.skipTest(f"missing capability: {missing}")
         self.tree = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="quorate-test-")))
-        released.unpack(RELEASE, self.tree, *PROGRAMS)
+        released.unpack(RELEASE, self.tree, SCENARIOS, *released.DRIVERS)
         self.enterContext(mock.patch.dict(libraries.ENVIRONMENT, PYTHONPATH=str(self.tree / "client/python")))
 
-    def unpack_packages(self):
-        released.unpack(RELEASE, self.tree, "client/python", "client/node")
-        modules = self.tree / "client/node/node_modules"
-        modules.symlink_to(released.ROOT / "client/node/node_modules")
-        subprocess.run([modules / ".bin/tsc", "--project", modules.parent, "--noCheck"], check=True)
-
     def play_scenarios(self):
-        python, node, scenarios = (str(self.tree / path) for path in PROGRAMS)
-        drivers = {"python": [*libraries.PYTHON, python, "blocking"], "asyncio": [*libraries.PYTHON, python, "asyncio"],
-                   "node": ["node", node]}
-        self.enterContext(mock.patch.dict(libraries.DRIVERS, drivers, clear=True))
-        libraries_test.play(self, runpy.run_path(scenarios)["SCENARIOS"])
+        self.enterContext(mock.patch.dict(libraries.DRIVERS, libraries.drivers_in(self.tree), clear=True))
+        libraries_test.play(self, runpy.run_path(str(self.tree / SCENARIOS))["SCENARIOS"])
 
     def test_released_packages_play_their_scenarios(self):
-        self.unpack_packages()
+        released.unpack_packages(RELEASE, self.tree)
         self.play_scenarios()
 
     def test_released_packages_pass_their_own_tests(self):
-        self.unpack_packages()
+        released.unpack_packages(RELEASE, self.tree)
         self.start_cluster(relayed=False)
         for command in ([*libraries.PYTHON, "../python/tests/library_test.py"], ["node", "tests/library.test.js"]):
             subprocess.run(command, cwd=self.tree / "client/node", timeout=3 * PATIENCE_S, check=True,

@@ -156,7 +156,8 @@ bool RedisRequest::MayWrite() const {
 
 std::string RedisRequest::Encode(const std::string& group, double clock_rate) const {
   std::string bytes;
-  std::vector<std::string> script = {"EVAL", kCallingScript, "0"};
+  // In a redis-cluster keyspace, a script runs in the slot of the key that it declares.
+  std::vector<std::string> script = {"EVAL", kCallingScript, "1", group};
   for (const Command& command : commands) {
     std::vector<std::string> words = {command.name};
     for (const size_t key : command.keys) {

@@ -1,0 +1,112 @@
+"""`kvctl backup follow` runs during a soak, and its last snapshot must restore in another cluster."""
+
+import datetime
+import json
+import os
+import subprocess
+from typing import Any
+
+import children
+import cluster
+import overload
+import repair
+import resp_client
+from applications import Application
+from cluster import BIN, PATIENCE_S, wait_until
+
+
+def records(keyspace: str, nodes: cluster.Cluster) -> set[str]:
+    """Without what a restore changes."""
+    result = nodes.kvctl_again("scan", keyspace, output="jsonl")
+    if result.code != 0:
+        raise AssertionError(f"kvctl scan {keyspace}: {result}")
+    return {json.dumps({name: field for name, field in json.loads(line).items() if name not in ("version", "ttl_ms")})
+            for line in result.output.splitlines()}
+
+
+def redis_records(endpoint: str) -> set[str]:
+    """The strings, and the list of JobQueue."""
+    host, port = endpoint.split(":")
+    with resp_client.Client(int(port), host) as client:
+        found, cursor = {str(job) for job in enumerate(client.call("LRANGE", "jobs", 0, -1))}, None
+        while cursor != b"0":
+            cursor, keys = client.call("SCAN", cursor or 0, "COUNT", 1000, "TYPE", "string")
+            found |= {str(pair) for pair in zip(keys, client.pipeline(("GET", key) for key in keys))}
+    return found
+
+
+class BackupFollower(Application):
+    """Restarts the command when it exits, as the manual says that a supervisor should."""
+
+    pause_s = 1
+
+    def __init__(self, run: Any, programs: str) -> None:
+        super().__init__(run, run.keyspaces[0])
+        self.store, self.log_path = os.path.join(run.cluster.folder, "backups"), run.path("backup-follow.log")
+        self.command = [os.path.join(programs, "kvctl"), "--output", "jsonl", "backup", "follow", self.store,
+                        "--interval", "5s", "--full-every", "10m"]
+        if programs == BIN:  # 0.3.0 lacks these flags
+            self.command += ["--keep", "2", "--exclude", overload.KEYSPACE]
+        self.process: subprocess.Popen[bytes] | None = None
+
+    def step(self) -> None:
+        if self.process and self.process.poll() == cluster.USAGE:
+            raise AssertionError(f"kvctl backup follow refuses its arguments: {self.log_path}")
+        if self.process is None or self.process.poll() is not None:
+            self.counts["starts"] += 1
+            with open(self.log_path, "ab") as log:
+                self.process = children.start(self.command, stdout=log, stderr=log)
+
+    def snapshots(self) -> list[float]:
+        """The times of those that lack nothing."""
+        with open(self.log_path, encoding="utf-8") as log:
+            lines = [json.loads(line) for line in log if line.startswith('{"time"') and line.endswith("\n")]
+        return [datetime.datetime.fromisoformat(each["time"]).timestamp() for each in lines if not each.get("missing")]
+
+    def await_last_snapshot(self) -> None:
+        def has_it() -> bool:
+            self.step()
+            return max(self.snapshots(), default=0) > now
+        with repair.explained_by(repair.health):
+            wait_until(lambda: not self.run.cluster.kvctl_again("tasks").json()["tasks"], PATIENCE_S, "all tasks end")
+            now = datetime.datetime.now().timestamp()
+            self.run.cluster.kvctl_again("put", self.keyspace, "last", "change")  # no change, no snapshot
+            wait_until(has_it, PATIENCE_S, "the backup has a snapshot of the end")
+        self.end()
+
+    def check(self) -> str | None:
+        self.await_last_snapshot()
+        times = self.snapshots()
+        self.counts["snapshots"] = len(times)
+        self.counts["longest gap in seconds"] = round(max((b - a for a, b in zip(times, times[1:])), default=0))
+        other = cluster.Cluster(3)
+        try:
+            other.enable_resp()
+            other.start_and_init()
+            for words in (("backup", "verify", self.store),
+                          ("restore", self.store, "--regions", "any", "--replicas", "3")):
+                if (result := other.kvctl(*words, timeout=PATIENCE_S)).code != 0:
+                    raise AssertionError(f"kvctl {' '.join(words)}: {result}")
+            for keyspace in self.run.keyspaces:
+                self.compare(keyspace, other)
+        finally:
+            other.close()
+        return None
+
+    def compare(self, keyspace: str, other: cluster.Cluster) -> None:
+        """A quorum keyspace is saved only with each full backup, so its copy may be older."""
+        if keyspace == "redis":
+            source, copy = map(redis_records, (self.run.redis_endpoints[0], f"127.0.0.1:{other.nodes[0].resp_port}"))
+        else:
+            source, copy = records(keyspace, self.run.cluster), records(keyspace, other)
+        is_raft = other.kvctl_again("keyspace", "describe", keyspace).json()["replication"] == "raft"
+        self.counts["restored records"] += len(copy)
+        if not copy or (is_raft and source != copy):
+            self.wrong.append(f"{keyspace} has {len(source)} records and its restored copy {len(copy)}; these differ: "
+                              f"{sorted(source ^ copy)[:3]}")
+
+    def end(self) -> None:
+        super().end()
+        if self.process:
+            self.process.kill()
+            self.process.wait()

@@ -1,0 +1,35 @@
+"""The nemesis `overload`: kvbench offers a keyspace of its own far more writes than the nodes can take."""
+
+import json
+import os
+import subprocess
+from typing import Any
+
+import children
+from cluster import BIN
+from repair import kvctl
+
+KEYSPACE = "overload"
+CREATE = ("keyspace", "create", KEYSPACE, "--partitions", "4")
+SECONDS = 6
+LASTS_S = (SECONDS + 2, SECONDS + 4)
+LOAD = ("--target", "quorate", "--operation", "put", "--pipeline", "--keys", "2000", "--value-bytes", "8192",
+        "--random-values", "--rate", "5000", "--clients", "2048", "--deadline-ms", "1000", "--warm-up", "0")
+
+
+def begin(run: Any) -> dict[str, Any] | None:
+    if kvctl(*CREATE) is None:
+        return None
+    load = children.start([os.path.join(BIN, "kvbench"), "run", "--endpoints", run.endpoints, "--keyspace", KEYSPACE,
+                           *LOAD, "--seconds", str(SECONDS), "--output", "json"],
+                          stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
+    fault: dict[str, Any] = {"what": "overload by writes of 8 KiB"}
+
+    def mend() -> None:
+        load.kill()  # it begins late if another fault has hit a node that it connects to
+        output, errors = load.communicate()
+        counts = json.loads(output) if output.endswith("\n") else None
+        fault["what"] += (f" ({counts['operations']} done, {counts['failures']} not)" if counts
+                          else f" ({errors.strip() or 'cut short'})")
+    fault["mend"] = mend
+    return fault

@@ -1,0 +1,155 @@
+"""A run with all features at once, which may begin with a rolling upgrade: docs/internals/reliability.md."""
+
+import os
+import pathlib
+import time
+from typing import Any
+
+import limits
+import nemeses
+import overload
+import regions
+import released
+import repair
+import wired
+from applications import CacheUser, Counter, JobQueue
+from backup_follower import BackupFollower
+from clients import QUORUM, WORKLOADS, Clients, Part, Workload
+from cluster import BIN, PATIENCE_S, wait_until
+from resources import Resources
+from run import CALM_S, KEYSPACE, Run, RunOptions
+
+# The keyspaces that 0.3.0 can have too. `latest` gets local quorums with its regions.
+FIRST = {KEYSPACE: WORKLOADS["register"].parts[0], "latest": Part("latest", (QUORUM,)),
+         "sloppy": WORKLOADS["pacelc"].parts[2],
+         **{name: WORKLOADS[name].parts[0]
+            for name in ("append-across", "bank-across", "session", "quorum", "siblings")}}
+# The keys of the history have no ttl, so the cache must evict only those of CacheUser.
+LATER = {"redis": WORKLOADS["redis"].parts[0],
+         "cache": Part("register", (("--evict", "lru", "--evict-only-ttl", "--budget", str(CacheUser.BUDGET_BYTES)),))}
+COUNTERS, LIBRARIES = "counters", ("python", "node")
+# Up to this length a soak has the pace of other runs. A longer one has the same number of faults of each kind.
+SECONDS_AT_FULL_PACE = 240
+
+
+def lacking(upgrade_from: str | None) -> str | None:
+    if not wired.is_inside():
+        return "network-namespaces"
+    try:
+        if upgrade_from and not released.folder(released.RELEASES[upgrade_from]).is_dir():
+            raise SystemExit(f"{upgrade_from} is not built; tests/integration/released.py does that")
+    except released.Missing as missing:
+        return str(missing)
+    return None
+
+
+class Soak(Run):
+
+    def __init__(self, options: RunOptions, folder: str) -> None:
+        super().__init__(options, folder, Workload("all features", (*FIRST.values(), *LATER.values())))
+        self.calm_s = [each * max(1, options.seconds / SECONDS_AT_FULL_PACE) for each in CALM_S]
+        self.release = released.RELEASES[options.upgrade_from] if options.upgrade_from else None
+        self.first_programs = str(released.folder(self.release)) if self.release else BIN
+        self.programs = [BIN, self.first_programs]
+        self.names, self.keyspaces = [], []
+        self.clients: dict[str, Any] = {}  # by name
+        self.unplaced: dict[str, tuple[str, ...]] = {}  # keyspaces of the release, and their policies
+
+    def prepare(self, node: Any) -> None:
+        regions.give_zone(node, self.nodes)
+        nemeses.prepare(node, self.needed)
+        node.programs = self.first_programs
+        if not self.release:
+            self.give_redis_port(node, "redis")
+
+    def work(self) -> list[Any]:
+        self.begun = time.monotonic()
+        os.environ["KVCTL_ENDPOINTS"] = self.endpoints
+        self.operate("cluster", "set", "--keep-dropped", "1m")
+        self.operate(*overload.CREATE)  # the backup leaves it out by name
+        try:
+            self.start_first_clients()
+            backup = self.add("backup", BackupFollower(self, self.first_programs))
+            if self.release:
+                self.upgrade(self.options.seconds / 3)
+            self.start_later_clients()
+            for node in self.nodes[:len(regions.NAMES)]:
+                node.is_spared = True
+            resources = self.add("resources", Resources(self))
+            self.break_things(self.clients.values(), self.options.seconds * (2 / 3 if self.release else 1))
+            others = [each for each in self.clients.values() if each not in (resources, backup)]
+            ended = {each: each.finish() for each in (resources, *others, backup)}
+            return [ended[each] for each in self.clients.values()]
+        finally:
+            for each in self.clients.values():
+                each.end()
+
+    def operate(self, *words: str) -> None:
+        """Repeats the command until the cluster takes it; a copy may be under way."""
+        def is_done() -> bool:
+            results.append(self.cluster.kvctl(*words))
+            time.sleep(results[-1].code and 1)
+            return bool(results[-1].code == 0)
+        results: list[Any] = []
+        with repair.explained_by(lambda: repr(results[-1])):
+            wait_until(is_done, PATIENCE_S, f"kvctl {' '.join(words)}")
+
+    def add(self, name: str, clients: Any, *arguments: Any) -> Any:
+        self.clients[name] = clients
+        self.names.append(name)
+        with limits.step(f"{name} starts"):
+            clients.start(*arguments)
+        return clients
+
+    def add_keyspace(self, keyspace: str, policy: tuple[str, ...]) -> None:
+        if any(node.programs != BIN for node in self.nodes):
+            self.unplaced[keyspace] = policy
+        else:
+            policy = (*policy, *regions.flags_for(policy, self.rng))
+        self.create(keyspace, policy)
+        self.keyspaces.append(keyspace)
+
+    def add_histories(self, parts: dict[str, Part], guest_programs: str) -> None:
+        """Each has one client outside the cluster, and one that is cut off with a node."""
+        for keyspace, part in parts.items():
+            self.add_keyspace(keyspace, self.rng.choice(part.policies))
+            self.add(keyspace, Clients(self, part, keyspace), [self.nodes[len(self.keyspaces) % len(self.nodes)]],
+                     guest_programs)
+
+    def start_first_clients(self) -> None:
+        self.add_histories(FIRST, self.first_programs)
+        self.add_keyspace(COUNTERS, ())
+        for library in LIBRARIES:
+            self.add(library, Counter(self, COUNTERS, library))
+        if self.release:
+            tree = self.cluster.folder
+            released.unpack_packages(self.release, pathlib.Path(tree))
+            for library in LIBRARIES:
+                self.add(f"{library} {self.options.upgrade_from}", Counter(self, COUNTERS, library, tree))
+
+    def start_later_clients(self) -> None:
+        for keyspace, policy in self.unplaced.items():
+            self.operate("keyspace", "alter", keyspace, *regions.flags_for(policy, self.rng), "--yes")
+        self.add_histories(LATER, BIN)
+        self.add("cache user", CacheUser(self, "cache"))
+        self.add("job queue", JobQueue(self, "redis"))
+
+    def upgrade(self, seconds: float) -> None:
+        """Faults come between two nodes' turns. As the manual says, each turn waits for a whole cluster."""
+        for node in self.rng.sample(self.nodes, len(self.nodes)):
+            self.break_things(self.clients.values(), seconds / len(self.nodes))
+            self.say(f"{node.name} is upgraded")
+            if (code := node.stop()[0]) != 0:
+                raise AssertionError(f"{node.name} ended with {code} at SIGTERM")
+            node.programs = BIN
+            self.give_redis_port(node, "redis")
+            node.start()
+            node.wait_ready()
+
+    def judge(self, ended: list[Any]) -> Any:
+        for name, (_, counts, _) in zip(self.names, ended):
+            self.say(f"{name}: " + ", ".join(f"{count} {what}" for what, count in counts.items() if what != "checkers"))
+        return super().judge(ended)
+
+    def labels(self) -> list[str]:
+        return self.keyspaces

@@ -1,0 +1,81 @@
+"""A short soak of tools/faults with its upgrade, and that the soak's own checks notice what they are there for."""
+
+import random
+import sys
+import tempfile
+import types
+import unittest
+from unittest import mock
+
+import cluster
+from faults_test import FAULTS  # it also makes the modules below known
+
+import applications
+import backup_follower
+import resources
+
+
+class SoakTest(cluster.ClusterTest):
+
+    def test_everything_at_once_through_an_upgrade(self):
+        out = self.enterContext(tempfile.TemporaryDirectory(prefix="quorate-test-"))
+        run = cluster.run([sys.executable, "-B", FAULTS, "--soak", "--upgrade-from", "0.3.0", "--seconds", "60",
+                           "--nemesis", "kill,region,repartition,overload", "--seed", "1", "--out", out],
+                          timeout=6 * cluster.PATIENCE_S)
+        print(run.output, flush=True)
+        self.assert_code(cluster.DONE, run)
+        if "skipped: " in run.output:
+            self.skipTest(run.output.partition("skipped: ")[2].splitlines()[0])
+        self.assertEqual(run.output.count(" is upgraded"), 6)
+
+
+class ChecksTest(unittest.TestCase):
+
+    def setUp(self):
+        self.soak = types.SimpleNamespace(rng=random.Random(1), endpoints="", keyspaces=["a"], path=str,
+                                          cluster=types.SimpleNamespace(folder=""))
+        self.driver = self.enterContext(mock.patch.object(applications, "Driver")).return_value
+
+    def test_a_counter_skips_only_increments_that_are_in_doubt(self):
+        for sums, is_right in (([1, 2], True), ([1, 1], False), ([1, 3], False), ([1, None, 3], False),
+                               ([1, "?", 3], True), ([1, "?", 2, 4], True), ([1, "?", 3, 5], False)):
+            self.driver.ask.side_effect = [
+                {"outcome": "unknown"} if each == "?" else {"outcome": "done", "sums": [each]} for each in sums]
+            counter = applications.Counter(self.soak, "a", "python")
+            for _ in sums:
+                counter.step()
+            self.assertEqual(not counter.wrong, is_right, sums)
+
+    def test_a_cache_returns_only_what_was_put(self):
+        for put, number, is_right in (("done", 0, True), ("unknown", 0, True), ("not-done", 0, False),
+                                      ("done", 1, False)):
+            user = applications.CacheUser(self.soak, "a")
+            self.driver.ask.side_effect = [{"outcome": put}, {"outcome": "done", "value": user.value(number)}]
+            user.step()
+            self.assertEqual(not user.wrong, is_right, (put, number))
+
+    def test_a_job_is_neither_lost_nor_repeated(self):
+        for left, pops_in_doubt, is_right in (([b"0.", b"1."], 0, True), ([b"0."], 0, True), ([], 0, False),
+                                              ([], 1, True), ([b"0.", b"0."], 0, False), ([b"0.", b"2."], 0, False)):
+            queue = applications.JobQueue(self.soak, "a")
+            queue.pushed, queue.counts["LPOP unknown"] = {0: "done", 1: "unknown", 2: "not-done"}, pops_in_doubt
+            with mock.patch.object(queue, "call", return_value=("done", left)):
+                queue.check()
+            self.assertEqual(not queue.wrong, is_right, (left, pops_in_doubt))
+
+    def test_a_restored_raft_keyspace_equals_its_source(self):
+        for replication, copy, is_right in (("raft", {"a", "b"}, True), ("raft", {"a"}, False), ("quorum", {"a"}, True),
+                                            ("quorum", set(), False)):
+            follower, other = backup_follower.BackupFollower(self.soak, cluster.BIN), mock.Mock()
+            other.kvctl_again().json.return_value = {"replication": replication}
+            with mock.patch.object(backup_follower, "records", side_effect=[{"a", "b"}, copy]):
+                follower.compare("a", other)
+            self.assertEqual(not follower.wrong, is_right, (replication, copy))
+
+    def test_steady_growth_is_noticed_but_not_a_warm_up_or_a_peak(self):
+        self.assertEqual(resources.growth("files", range(100, 400)), "files grew from 250 to 350")
+        self.assertIsNone(resources.growth("files", [*range(100), *[100] * 180, *[1000] * 20]))
+
+
+if __name__ == "__main__":
+    cluster.main()
