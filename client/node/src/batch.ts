@@ -194,8 +194,10 @@ export class IndependentBatch {
     const isStuck = this.#open.size === sent;
     this.#endOvertakenGets();
     const failures = [...this.#open].map((item) => item.failure);
-    const obstacle = failures.find((each) => each?.is("REQUEST_ID_EXPIRED")) ?? failures[0];
-    const failure = failures.find((each) => each?.isTransient) ?? (isStuck ? obstacle : undefined);
+    const expired = failures.find((each) => each?.is("REQUEST_ID_EXPIRED"));
+    // An id that cannot be renewed would end all items, so the others go first.
+    if (expired && !this.call.mayBeApplied) throw expired;
+    const failure = failures.find((each) => each?.isTransient) ?? (isStuck ? (expired ?? failures[0]) : undefined);
     if (failure) throw failure;
   }
 

@@ -6,7 +6,7 @@ const { PATIENCE_MS, errorOf, startRelay, testKeys, until } = require("./fixture
 
 const NOT_DONE = { name: "NotDoneError", reason: "ABORTED", cause: "why" };
 const UNKNOWN = { ...NOT_DONE, name: "UnknownOutcomeError" };
-const [REQUEST_ID_EXPIRED, ANSWER_TOO_LARGE] = [20, 25]; // in errors.proto
+const [REQUEST_ID_EXPIRED, ANSWER_TOO_LARGE, OUTCOME_NOT_DONE] = [20, 25, 1]; // in errors.proto
 
 /** Returns a client that has written through `used`, and knows `other`. */
 async function behindRelays(context, name) {
@@ -225,6 +225,9 @@ testKeys("an expired write repeats later gets, and ends no other retry", async (
   changes.push([expired, lost], [expired], [expired]);
   const { results } = await errorOf(keys.batch([op.put("a", "1"), ...Array(1024).fill(op.increment("b", 1))]));
   assert.deepEqual([results[0].error.name, results[1].number, results[1024].number], ["NotDoneError", 1, 1024]);
+  // The node has applied the first attempt, so only a new id increments again.
+  changes.push([expired, { ...lost, error: { outcome: OUTCOME_NOT_DONE } }]);
+  assert.equal((await keys.batch([op.increment("c", 1), op.put("d", "1")]))[0].number, 2);
 });
 
 testKeys("a later part does not overtake an unknown write", async (keys, _, context) => {

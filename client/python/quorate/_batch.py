@@ -187,11 +187,14 @@ class IndependentBatch:
         self._open = left
         self._end_overtaken_gets()
         failures = [item.failure for item in self._open if item.failure is not None]
+        expired = [each for each in failures if each.reason == "REQUEST_ID_EXPIRED"]
+        if expired and not self._call.may_be_applied:  # otherwise it would end all items, so the others go first
+            raise expired[0]
         for failure in failures:
             if failure.is_transient:
                 raise failure
         if failures and len(left) == sent:
-            raise next((each for each in failures if each.reason == "REQUEST_ID_EXPIRED"), failures[0])
+            raise (expired or failures)[0]
 
     def _end_overtaken_gets(self) -> None:
         written = set()

@@ -25,7 +25,7 @@ from quorate._runtime import finish
 
 NODE = os.environ["QUORATE_NODE"]
 PATIENCE_S = 60
-REQUEST_ID_EXPIRED, ANSWER_TOO_LARGE = 20, 25  # in errors.proto
+REQUEST_ID_EXPIRED, ANSWER_TOO_LARGE, NOT_DONE = 20, 25, 1  # in errors.proto
 
 
 def wait_until(condition):
@@ -127,7 +127,7 @@ class LibraryTest(KeyspaceTest):
             results = self.keys.batch([op.increment("{t}n"), op.get("{t}n")])
         self.assertEqual((results[0].number, results[1].value, ids.call_count), (1, b"1", 2))
 
-    def batch_with_expired_write(self, operations, last_code):
+    def batch_with_expired_write(self, operations, last_code, last_outcome=0):
         """Changes the first answer as an older node might give it."""
         node = self.keys._inner._cluster.current
         call, answers = node.call, []
@@ -138,7 +138,7 @@ class LibraryTest(KeyspaceTest):
                 answers.extend(response.results)
                 for answer, reason in zip(answers, (ANSWER_TOO_LARGE, REQUEST_ID_EXPIRED)):
                     answer.code, answer.error.reason = 9, reason
-                answers[2].code, answers[2].value = last_code, b"old"
+                answers[2].code, answers[2].value, answers[2].error.outcome = last_code, b"old", last_outcome
             return response
 
         with unittest.mock.patch.object(node, "call", changed):
@@ -149,6 +149,11 @@ class LibraryTest(KeyspaceTest):
 
     def test_an_expired_write_does_not_end_the_retries_of_another(self):
         self.assertEqual(self.batch_with_expired_write([op.put("a", "1"), op.increment("b")], 14)[1].number, 1)
+
+    def test_a_refusal_of_another_write_does_not_delay_a_new_id(self):
+        """The node has applied the first attempt, so only a new id increments again."""
+        results = self.batch_with_expired_write([op.increment("a"), op.put("b", "1")], 14, NOT_DONE)
+        self.assertEqual(results[0].number, 2)
 
     def test_a_transaction_runs_again_whatever_it_raised_on_stale_values(self):
         seen = []

@@ -1,12 +1,14 @@
 // Batches over nodes that answer as the test says: two partitions, one led by n1 and one by n2.
 #include "client/src/batch/batch_call.h"
 
+#include <algorithm>
 #include <functional>
 #include <map>
 #include <optional>
 #include <set>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "client/src/client_core.h"
 #include "client/src/transport/test_transport.h"
@@ -72,6 +74,12 @@ kv::v1::BatchResult Refusal(kv::v1::Reason reason, kv::v1::Outcome outcome = kDe
   return result;
 }
 
+kv::v1::BatchResult Expired() {
+  return Refusal(kv::v1::REASON_REQUEST_ID_EXPIRED, kv::v1::OUTCOME_UNKNOWN);
+}
+
+constexpr std::nullopt_t kServed = std::nullopt;
+
 class BatchCallTest : public testing::Test {
  protected:
   // How a node answers one operation; unset: it is done.
@@ -102,6 +110,12 @@ class BatchCallTest : public testing::Test {
   void AnswerEach(OneAnswer one) {
     one_ = std::move(one);
     Listen();
+  }
+  // One for each operation of each request. The last is repeated.
+  void AnswerInTurn(std::vector<std::optional<kv::v1::BatchResult>> answers) {
+    AnswerEach([answers = std::move(answers), next = size_t{0}](const auto&, const auto&) mutable {
+      return answers[std::min(next++, answers.size() - 1)];
+    });
   }
   void Listen() {
     transport_.batch = [this](const std::string& address, const kv::v1::BatchRequest& request) {
@@ -410,16 +424,7 @@ TEST_F(BatchCallTest, AnIdThatWasNeverUsedIsRenewedWhenExpired) {
 
 // A node before 0.4.0 goes on behind a write whose id has expired.
 TEST_F(BatchCallTest, AGetThatRanBehindAnExpiredWriteIsSentAgain) {
-  AnswerEach([answers = 0](const auto&, const auto&) mutable -> std::optional<kv::v1::BatchResult> {
-    switch (++answers) {
-      case 1:
-        return Refusal(kv::v1::REASON_REQUEST_ID_EXPIRED, kv::v1::OUTCOME_UNKNOWN);
-      case 2:
-        return Refusal(kv::v1::REASON_KEY_NOT_FOUND);
-      default:
-        return std::nullopt;
-    }
-  });
+  AnswerInTurn({Expired(), Refusal(kv::v1::REASON_KEY_NOT_FOUND), kServed});
   const BatchResult result = Run(BatchOperations().Put(Key(0), "a").Get(Key(0)).Get(Key(0, 1)));
   EXPECT_TRUE(result.operations[1].ok()) << result.operations[1].status;
   EXPECT_EQ(result.operations[1].attempts, 2);
@@ -428,16 +433,7 @@ TEST_F(BatchCallTest, AGetThatRanBehindAnExpiredWriteIsSentAgain) {
 
 // Method: the only value that fits the answer is one that the library has to read again.
 TEST_F(BatchCallTest, AValueThatDidNotFitDoesNotKeepAnIdFromBeingRenewed) {
-  AnswerEach([answers = 0](const auto&, const auto&) mutable -> std::optional<kv::v1::BatchResult> {
-    switch (++answers) {
-      case 1:
-        return Refusal(kv::v1::REASON_ANSWER_TOO_LARGE);
-      case 2:
-        return Refusal(kv::v1::REASON_REQUEST_ID_EXPIRED, kv::v1::OUTCOME_UNKNOWN);
-      default:
-        return std::nullopt;
-    }
-  });
+  AnswerInTurn({Refusal(kv::v1::REASON_ANSWER_TOO_LARGE), Expired(), kServed});
   const BatchResult result = Run(BatchOperations().Get(Key(0, 1)).Put(Key(0), "a").Get(Key(0)));
   EXPECT_EQ(result.operations[1].outcome, Outcome::kDone);
   ASSERT_EQ(transport_.batches.size(), 2u);
@@ -447,17 +443,8 @@ TEST_F(BatchCallTest, AValueThatDidNotFitDoesNotKeepAnIdFromBeingRenewed) {
 
 // Method: the keys answer differently, as they can once a repartitioning has parted them.
 TEST_F(BatchCallTest, AWriteThatMayBeAppliedKeepsItsIdBesideAnExpiredOne) {
-  AnswerEach([answers = 0](const auto&, const auto&) mutable -> std::optional<kv::v1::BatchResult> {
-    switch (++answers) {
-      case 1:
-      case 3:
-        return Refusal(kv::v1::REASON_REQUEST_ID_EXPIRED, kv::v1::OUTCOME_UNKNOWN);
-      case 2:
-        return Refusal(kv::v1::REASON_LEADER_LOST, kv::v1::OUTCOME_UNKNOWN);
-      default:
-        return std::nullopt;
-    }
-  });
+  AnswerInTurn({Expired(), Refusal(kv::v1::REASON_LEADER_LOST, kv::v1::OUTCOME_UNKNOWN), Expired(),
+                kServed});
   const BatchResult result = Run(BatchOperations().Put(Key(0), "a").Put(Key(0, 1), "b"));
   EXPECT_EQ(result.operations[0].outcome, Outcome::kNotDone);
   EXPECT_EQ(result.operations[1].outcome, Outcome::kDone);
@@ -468,27 +455,24 @@ TEST_F(BatchCallTest, AWriteThatMayBeAppliedKeepsItsIdBesideAnExpiredOne) {
 
 // Method: the second write loses its first answer, so no id is renewed. The third is refused twice.
 TEST_F(BatchCallTest, AnIdThatCannotBeRenewedEndsNoOperationThatCanBeRetried) {
-  AnswerEach([answers = 0](const auto&, const auto&) mutable -> std::optional<kv::v1::BatchResult> {
-    switch (++answers) {
-      case 1:
-      case 4:
-      case 7:
-      case 9:
-        return Refusal(kv::v1::REASON_REQUEST_ID_EXPIRED, kv::v1::OUTCOME_UNKNOWN);
-      case 2:
-        return Refusal(kv::v1::REASON_LEADER_LOST, kv::v1::OUTCOME_UNKNOWN);
-      case 3:
-      case 6:
-        return Refusal(kv::v1::REASON_NO_LEADER);
-      default:
-        return std::nullopt;
-    }
-  });
+  AnswerInTurn({Expired(), Refusal(kv::v1::REASON_LEADER_LOST, kv::v1::OUTCOME_UNKNOWN),
+                Refusal(kv::v1::REASON_NO_LEADER), Expired(), kServed,
+                Refusal(kv::v1::REASON_NO_LEADER), Expired(), kServed, Expired(), kServed});
   const BatchResult result =
       Run(BatchOperations().Put(Key(0), "a").Put(Key(0, 1), "b").Put(Key(0, 2), "c"));
   EXPECT_EQ(result.operations[0].outcome, Outcome::kNotDone);
   EXPECT_EQ(result.operations[1].outcome, Outcome::kDone);
   EXPECT_EQ(result.operations[2].outcome, Outcome::kDone);
+}
+
+TEST_F(BatchCallTest, AnExpiredIdIsRenewedBesideAPartitionThatStaysDown) {
+  AnswerInTurn({Refusal(kv::v1::REASON_NO_LEADER), Expired(), Refusal(kv::v1::REASON_NO_LEADER),
+                kServed, Refusal(kv::v1::REASON_NO_LEADER)});
+  const BatchResult result = Run(BatchOperations().Put(Key(0), "a").Put(Key(0, 1), "b"));
+  EXPECT_EQ(result.operations[0].outcome, Outcome::kNotDone);
+  EXPECT_EQ(result.operations[1].outcome, Outcome::kDone);
+  EXPECT_NE(transport_.batches[1].request.operations(1).sequence(),
+            transport_.batches[0].request.operations(1).sequence());
 }
 
 TEST_F(BatchCallTest, ValuesThatDidNotFitAreAskedForAtOnce) {

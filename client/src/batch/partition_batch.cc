@@ -168,16 +168,17 @@ void PartitionBatch::OnResults(const Target& target,
 }
 
 absl::Status PartitionBatch::DecidingRefusal(bool some_ended) const {
-  const auto priority = [some_ended](const Item& item) {
+  const auto priority = [this, some_ended](const Item& item) {
     switch (ReasonOf(item.refusal)) {
       case kv::v1::REASON_ANSWER_TOO_LARGE:
         // If nothing ended, the values that did fit were read behind an expired write.
         return some_ended ? 2 : 0;
       case kv::v1::REASON_REQUEST_ID_EXPIRED:
-        return 1;  // it ends all items if the id cannot be renewed, so the others go first
+        // If the id cannot be renewed, this ends all items, so the others go first.
+        return maybe_applied() ? 1 : 4;
       default:
         // The operation must learn of a write that may be applied, or it would renew its id.
-        return item.maybe_applied ? 4 : 3;
+        return item.maybe_applied ? 5 : 3;
     }
   };
   const auto deciding = std::ranges::max_element(left_, {}, priority);

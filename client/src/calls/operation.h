@@ -233,6 +233,8 @@ class Operation : public std::enable_shared_from_this<Operation> {
   [[nodiscard]] SessionTokens* session() const { return spec_.session.get(); }
   // Valid once the first attempt is sent. Writes to quorum keyspaces are never repeatable.
   [[nodiscard]] bool repeatable() const { return spec_.repeatable; }
+  // Whether an attempt that has ended may be applied. The request id is then never renewed.
+  [[nodiscard]] bool maybe_applied() const { return maybe_applied_; }
 
  private:
   void Step();
