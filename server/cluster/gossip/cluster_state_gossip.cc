@@ -17,11 +17,12 @@ Duration ClampedMicros(int64_t time_us) {
   return std::chrono::microseconds(std::clamp(time_us, -kCenturyUs, kCenturyUs));
 }
 
-// Whether `node` was removed, and a member listens at its address. Heartbeats for it would go on
-// for ever, and that member would close its connection to itself again and again.
+// Whether `node` was removed, and a later member listens at its address. Heartbeats for it would go
+// on for ever, and that member would close its connection to itself again and again.
 bool IsReplaced(const kv::v1::Node& node, const ClusterView& view) {
   return node.removed() && std::ranges::any_of(view.state().nodes(), [&node](const auto& other) {
-           return !other.node().removed() && other.node().peer_address() == node.peer_address();
+           return other.node().node_id() > node.node_id() &&
+                  other.node().peer_address() == node.peer_address();
          });
 }
 

@@ -46,14 +46,15 @@ TEST_F(StateNewsTest, KnownNodesAreToldByIdAndOtherAddressesOnce) {
   EXPECT_THAT(to, UnorderedElementsAre("peer-2 2", "peer-3 3", "new address 0"));
 }
 
-// Node 1 has taken the address of node 4, and node 2 that of node 5. Node 3 may still be running.
+// Node 5 has taken the address of node 2. Node 4 has taken that of node 3, and may still be
+// running.
 TEST_F(StateNewsTest, ARemovedNodeGetsHeartbeatsUntilAnotherHasItsAddress) {
   node_.Publish(/*epoch=*/6, /*nodes=*/5);
   internal::v1::ClusterState state = View()->state();
-  for (const int index : {2, 3, 4}) {
+  for (const int index : {1, 3}) {
     state.mutable_nodes(index)->mutable_node()->set_removed(true);
   }
-  state.mutable_nodes(3)->mutable_node()->set_peer_address(fakes::AddressOf(1));
+  state.mutable_nodes(3)->mutable_node()->set_peer_address(fakes::AddressOf(3));
   state.mutable_nodes(4)->mutable_node()->set_peer_address(fakes::AddressOf(2));
   node_.Publish(state);
   news_.SendHeartbeats(View(), {});
@@ -61,7 +62,7 @@ TEST_F(StateNewsTest, ARemovedNodeGetsHeartbeatsUntilAnotherHasItsAddress) {
   for (const auto& sent : node_.network.Take()) {
     to.insert(sent.envelope.to_node());
   }
-  EXPECT_THAT(to, UnorderedElementsAre(2, 3));
+  EXPECT_THAT(to, UnorderedElementsAre(3, 4, 5));
 }
 
 TEST_F(StateNewsTest, ANewerStateIsPulledFromWhoeverHasIt) {
