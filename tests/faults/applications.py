@@ -102,13 +102,13 @@ class Counter(LibraryApplication):
 
 
 class CacheUser(LibraryApplication):
-    """Writes far more than a cache's budget, each key once. A get may miss, but must not return anything else."""
+    """Writes far more than a cache's budget, each key once. A get returns that value, until it misses."""
 
     BUDGET_BYTES, VALUE_BYTES = 1 << 20, 8192
 
     def __init__(self, run: Any, keyspace: str) -> None:
         super().__init__(run, keyspace, "python")
-        self.outcomes: list[str] = []  # of each key's put
+        self.outcomes: list[str] = []  # of each key's put, or that the key is evicted
 
     def value(self, number: int) -> str:
         return random.Random(number).randbytes(self.VALUE_BYTES // 2).hex()
@@ -122,11 +122,13 @@ class CacheUser(LibraryApplication):
         if answer["outcome"] != "done":
             self.counts["not-done"] += 1
         elif answer.get("value") is None:
-            self.counts["evicted" if self.outcomes[number] == "done" else "absent"] += 1
-        elif answer["value"] == self.value(number) and self.outcomes[number] != "not-done":
+            if self.outcomes[number] == "done":
+                self.outcomes[number] = "evicted"
+            self.counts["evicted" if self.outcomes[number] == "evicted" else "absent"] += 1
+        elif answer["value"] == self.value(number) and self.outcomes[number] in ("done", "unknown"):
             self.counts["hit"] += 1
         else:
-            self.wrong.append(f"page/{number} has a value that no put stored")
+            self.wrong.append(f"page/{number} ({self.outcomes[number]}) has a value that it cannot have")
 
     def check(self) -> str | None:
         stats = kvctl("keyspace", "stats", self.keyspace)
@@ -143,7 +145,7 @@ class JobQueue(Application):
     def __init__(self, run: Any, keyspace: str) -> None:
         super().__init__(run, keyspace)
         self.client: resp_client.Client | None = None
-        self.numbers = itertools.count()
+        self.numbers = itertools.count(1)
         self.pushed: dict[int, str] = {}  # the outcome of each job that has not come back
 
     def call(self, *words: str) -> tuple[str, Any]:
@@ -165,9 +167,18 @@ class JobQueue(Application):
         self.counts[f"{words[0]} {outcome}"] += 1
         return outcome, reply
 
-    def take(self, job: bytes) -> None:
-        if self.pushed.pop(number := int(job.rstrip(b".")), "not-done") == "not-done":
-            self.wrong.append(f"job {number} came twice, or although its push was refused")
+    def take(self, job: bytes | None) -> None:
+        """None: the list is empty. A push that is in doubt may take effect late."""
+        number = int(job.rstrip(b".")) if job else next(self.numbers)
+        pushed = self.pushed.pop(number, "not-done") if job else "done"
+        if pushed == "not-done":
+            self.wrong.append(f"job {number} came twice, out of order, or although its push was refused")
+        elif pushed == "done":
+            for skipped in [each for each, outcome in self.pushed.items() if outcome == "done" and each < number]:
+                del self.pushed[skipped]
+                self.counts["jobs lost with a pop"] += 1
+            if self.counts["jobs lost with a pop"] > self.counts["LPOP unknown"]:
+                self.wrong.append(f"more jobs before {number} are gone than pops are in doubt")
 
     def step(self) -> None:
         number = next(self.numbers)
@@ -181,9 +192,6 @@ class JobQueue(Application):
         outcome, jobs = self.call("LRANGE", "jobs", "0", "-1")
         if outcome != "done":
             return f"the list cannot be read at the end: {jobs}"
-        for job in jobs:
+        for job in (*jobs, None):
             self.take(job)
-        gone = [number for number, pushed in self.pushed.items() if pushed == "done"]
-        if len(gone) > self.counts["LPOP unknown"]:
-            self.wrong.append(f"the jobs {gone} are gone, and only {self.counts['LPOP unknown']} pops are in doubt")
         return None if self.counts["LPOP done"] else "no job was popped"

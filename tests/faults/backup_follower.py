@@ -4,6 +4,7 @@ import datetime
 import json
 import os
 import subprocess
+import time
 from typing import Any
 
 import children
@@ -14,14 +15,17 @@ import resp_client
 from applications import Application
 from cluster import BIN, PATIENCE_S, wait_until
 
+# Each repartitioning starts a full backup, and each fault may keep one from being complete.
+GAP_S_MAX = 600
+
 
 def records(keyspace: str, nodes: cluster.Cluster) -> set[str]:
-    """Without what a restore changes."""
-    result = nodes.kvctl_again("scan", keyspace, output="jsonl")
+    """A restore changes versions and the length of ttls."""
+    result = nodes.kvctl_again("scan", keyspace, "--ttl", output="jsonl")
     if result.code != 0:
         raise AssertionError(f"kvctl scan {keyspace}: {result}")
-    return {json.dumps({name: field for name, field in json.loads(line).items() if name not in ("version", "ttl_ms")})
-            for line in result.output.splitlines()}
+    return {json.dumps({**record, "version": None, "ttl_ms": bool(record.get("ttl_ms"))})
+            for record in map(json.loads, result.output.splitlines())}
 
 
 def redis_records(endpoint: str) -> set[str]:
@@ -47,12 +51,14 @@ class BackupFollower(Application):
                         "--interval", "5s", "--full-every", "10m"]
         if programs == BIN:  # 0.3.0 lacks these flags
             self.command += ["--keep", "2", "--exclude", overload.KEYSPACE]
+        self.begun = time.time()
         self.process: subprocess.Popen[bytes] | None = None
 
     def step(self) -> None:
-        if self.process and self.process.poll() == cluster.USAGE:
-            raise AssertionError(f"kvctl backup follow refuses its arguments: {self.log_path}")
-        if self.process is None or self.process.poll() is not None:
+        code = self.process.poll() if self.process else 0
+        if code is not None and (code < 0 or code == cluster.USAGE):
+            raise AssertionError(f"kvctl backup follow ended with {code}: {self.log_path}")
+        if code is not None:
             self.counts["starts"] += 1
             with open(self.log_path, "ab") as log:
                 self.process = children.start(self.command, stdout=log, stderr=log)
@@ -69,8 +75,9 @@ class BackupFollower(Application):
             return max(self.snapshots(), default=0) > now
         with repair.explained_by(repair.health):
             wait_until(lambda: not self.run.cluster.kvctl_again("tasks").json()["tasks"], PATIENCE_S, "all tasks end")
-            now = datetime.datetime.now().timestamp()
-            self.run.cluster.kvctl_again("put", self.keyspace, "last", "change")  # no change, no snapshot
+            self.run.cluster.kvctl_again("put", self.keyspace, "last", "change")
+            now = time.time()
+            self.run.cluster.kvctl_again("put", self.keyspace, "last", "change")  # no write, no snapshot
             wait_until(has_it, PATIENCE_S, "the backup has a snapshot of the end")
         self.end()
 
@@ -78,7 +85,10 @@ class BackupFollower(Application):
         self.await_last_snapshot()
         times = self.snapshots()
         self.counts["snapshots"] = len(times)
-        self.counts["longest gap in seconds"] = round(max((b - a for a, b in zip(times, times[1:])), default=0))
+        gap = round(max(b - a for a, b in zip([self.begun, *times], times)))
+        self.counts["seconds without a complete snapshot, at most"] = gap
+        if gap > GAP_S_MAX:
+            self.wrong.append(f"no snapshot was complete for {gap} s")
         other = cluster.Cluster(3)
         try:
             other.enable_resp()

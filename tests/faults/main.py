@@ -89,6 +89,8 @@ def refuse_what_makes_no_sense(parser, options):
     if options.soak:
         for option in ("workload", "nodes", "endpoints"):
             refuse(option, "--soak plays its own workloads, on six nodes that it starts")
+        if not set(options.nemesis or ()) <= set(SOAK_NEMESES):
+            parser.error(f"--nemesis: --soak takes only {', '.join(SOAK_NEMESES)}, which can spare a node's process")
         if options.matrix or options.proxies:
             parser.error("--soak: goes with neither --matrix nor --proxies")
     else:

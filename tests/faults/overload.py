@@ -14,7 +14,7 @@ CREATE = ("keyspace", "create", KEYSPACE, "--partitions", "4")
 SECONDS = 6
 LASTS_S = (SECONDS + 2, SECONDS + 4)
 LOAD = ("--target", "quorate", "--operation", "put", "--pipeline", "--keys", "2000", "--value-bytes", "8192",
-        "--random-values", "--rate", "5000", "--clients", "2048", "--deadline-ms", "1000", "--warm-up", "0")
+        "--random-values", "--rate", "20000", "--clients", "2048", "--deadline-ms", "1000", "--warm-up", "0")
 
 
 def begin(run: Any) -> dict[str, Any] | None:
@@ -29,6 +29,7 @@ def begin(run: Any) -> dict[str, Any] | None:
         load.kill()  # it begins late if another fault has hit a node that it connects to
         output, errors = load.communicate()
         counts = json.loads(output) if output.endswith("\n") else None
+        fault["is_void"] = not (counts and counts["failures"])
         fault["what"] += (f" ({counts['operations']} done, {counts['failures']} not)" if counts
                           else f" ({errors.strip() or 'cut short'})")
     fault["mend"] = mend

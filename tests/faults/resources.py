@@ -3,6 +3,7 @@
 import contextlib
 import json
 import os
+import pathlib
 import statistics
 import time
 from collections.abc import Sequence
@@ -16,6 +17,7 @@ SECONDS_MIN = 1800
 # from nothing rises by two thirds.
 SHARE = 0.15
 SLACK = {"memory MiB": 16, "threads": 2, "files": 16, "disk MiB": 32}
+PARTS_SHOWN = 6
 
 
 def disk_bytes(directory: str) -> int:
@@ -28,10 +30,19 @@ def disk_bytes(directory: str) -> int:
     return total
 
 
+def threads_of(pid: int) -> int:
+    """Without the readers, which start on demand until there are --readers of them."""
+    count = 0
+    for name in pathlib.Path(f"/proc/{pid}/task").glob("*/comm"):
+        with contextlib.suppress(OSError):  # it has ended
+            count += name.read_text(encoding="ascii") != "reader\n"
+    return count
+
+
 def use_of(node: Any) -> dict[str, int]:
     with open(f"/proc/{node.process.pid}/status", encoding="ascii") as lines:
         status = {words[0]: words[1] for words in map(str.split, lines) if len(words) > 1}
-    return {"memory MiB": int(status["VmRSS:"]) >> 10, "threads": int(status["Threads:"]),
+    return {"memory MiB": int(status["VmRSS:"]) >> 10, "threads": threads_of(node.process.pid),
             "files": len(os.listdir(f"/proc/{node.process.pid}/fd")), "disk MiB": disk_bytes(node.data_dir) >> 20}
 
 
@@ -64,10 +75,12 @@ class Resources(Application):
                 print(json.dumps({"seconds": seconds, "node": node.name, **samples[-1]}), file=out)
 
     def check(self) -> str | None:
+        if min(map(len, self.samples.values())) < PARTS_SHOWN:
+            return "it ended too early"
         for node, samples in self.samples.items():
             for what in SLACK:
                 values = [sample[what] for sample in samples]
-                self.run.say(f"{node.name}, {what}: medians {medians(values, 6)}, at most {max(values)}")
+                self.run.say(f"{node.name}, {what}: medians {medians(values, PARTS_SHOWN)}, at most {max(values)}")
                 if time.monotonic() - self.begun >= SECONDS_MIN and (grown := growth(what, values)):
                     self.wrong.append(f"{node.name}: {grown}")
         return None

@@ -223,7 +223,8 @@ class Run:
         self.say(f"all replicas are there after {time.monotonic() - mended:.1f} s")
 
     def never_came(self):
-        return set(self.options.nemesis) - {"none"} - {fault["nemesis"] for fault in self.faults}
+        return set(self.options.nemesis) - {"none"} - {
+            fault["nemesis"] for fault in self.faults if not fault.get("is_void")}
 
     def has_turn(self, name):
         """Who must not be disturbed waits for the others, and they for it: in a mixture it would hardly ever find

@@ -12,7 +12,7 @@ import regions
 import released
 import repair
 import wired
-from applications import CacheUser, Counter, JobQueue
+from applications import NOT_JUDGED, CacheUser, Counter, JobQueue
 from backup_follower import BackupFollower
 from clients import QUORUM, WORKLOADS, Clients, Part, Workload
 from cluster import BIN, PATIENCE_S, wait_until
@@ -41,6 +41,13 @@ def lacking(upgrade_from: str | None) -> str | None:
     except released.Missing as missing:
         return str(missing)
     return None
+
+
+def too_little(counts: dict[str, Any]) -> str | None:
+    """All others could do their work while one keyspace refuses everything."""
+    failed = sum(count for what, count in counts.items() if what.endswith(("failed", "unknown", "not-done")))
+    done = sum(count for what, count in counts.items() if what != "checkers") - failed
+    return f"only {done} operations were done, and {failed} were not" if failed > done else None
 
 
 class Soak(Run):
@@ -147,9 +154,12 @@ class Soak(Run):
             node.wait_ready()
 
     def judge(self, ended: list[Any]) -> Any:
-        for name, (_, counts, _) in zip(self.names, ended):
+        judged = []
+        for name, (code, counts, reasons) in zip(self.names, ended):
             self.say(f"{name}: " + ", ".join(f"{count} {what}" for what, count in counts.items() if what != "checkers"))
-        return super().judge(ended)
+            lacks = None if code else too_little(counts)
+            judged.append((NOT_JUDGED, counts, [lacks]) if lacks else (code, counts, reasons))
+        return super().judge(judged)
 
     def labels(self) -> list[str]:
         return self.keyspaces

@@ -13,6 +13,7 @@ from faults_test import FAULTS  # it also makes the modules below known
 import applications
 import backup_follower
 import resources
+import soak
 
 
 class SoakTest(cluster.ClusterTest):
@@ -54,14 +55,30 @@ class ChecksTest(unittest.TestCase):
             user.step()
             self.assertEqual(not user.wrong, is_right, (put, number))
 
-    def test_a_job_is_neither_lost_nor_repeated(self):
-        for left, pops_in_doubt, is_right in (([b"0.", b"1."], 0, True), ([b"0."], 0, True), ([], 0, False),
-                                              ([], 1, True), ([b"0.", b"0."], 0, False), ([b"0.", b"2."], 0, False)):
+    def test_a_job_is_not_lost_repeated_or_overtaken(self):
+        for left, pops_in_doubt, is_right in (("124", 0, True), ("142", 0, True), ("14", 0, True), ("4", 1, True),
+                                              ("4", 0, False), ("1", 0, False), ("41", 1, False), ("114", 0, False),
+                                              ("134", 0, False)):
             queue = applications.JobQueue(self.soak, "a")
-            queue.pushed, queue.counts["LPOP unknown"] = {0: "done", 1: "unknown", 2: "not-done"}, pops_in_doubt
-            with mock.patch.object(queue, "call", return_value=("done", left)):
+            queue.counts["LPOP unknown"] = pops_in_doubt
+            pushes = [(outcome, 0) for outcome in ("done", "unknown", "not-done", "done")]
+            with mock.patch.object(queue, "call", side_effect=[*pushes, ("done", [job.encode() for job in left])]):
+                for _ in pushes:
+                    queue.step()
                 queue.check()
             self.assertEqual(not queue.wrong, is_right, (left, pops_in_doubt))
+
+    def test_an_evicted_key_does_not_come_back(self):
+        user, done = applications.CacheUser(self.soak, "a"), {"outcome": "done"}
+        self.driver.ask.side_effect = [done, done, done, {**done, "value": user.value(0)}]
+        user.step()
+        self.assertFalse(user.wrong)
+        user.step()
+        self.assertTrue(user.wrong)
+
+    def test_clients_that_were_mostly_refused_prove_nothing(self):
+        self.assertIsNone(soak.too_little({"read": 3, "write": 2, "failed": 3, "unknown": 1, "checkers": {}}))
+        self.assertTrue(soak.too_little({"RPUSH done": 3, "RPUSH not-done": 3, "LPOP unknown": 1}))
 
     def test_a_restored_raft_keyspace_equals_its_source(self):
         for replication, copy, is_right in (("raft", {"a", "b"}, True), ("raft", {"a"}, False), ("quorum", {"a"}, True),
