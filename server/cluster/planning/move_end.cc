@@ -144,6 +144,13 @@ std::string WhyMoveCannotEnd(const Keyspace* keyspace, const PartitionPlacement&
   const std::vector<NodeId> lost = NodesWithout(moving.coming(), [&](const ReplicaRef& replica) {
     return nodes.IsFit(replica) || IsIn(replica, moving.replicas());
   });
+  const bool is_quorum = keyspace != nullptr && IsQuorum(*keyspace);
+  if (!lost.empty() && !is_quorum && nodes.IsDrained(*ReplicaOn(lost.front(), moving.coming()))) {
+    // The operator has given that node up already, and another target would not help.
+    if (std::string why = WhyNoMajority(moving.replicas(), moving, nodes); !why.empty()) {
+      return why;
+    }
+  }
   if (!lost.empty() && nodes.ObservationOf(lost.front()).disk.failed) {
     return fmt::format(
         "a replica is moving to node {}, whose disk has failed: fix the disk and restart the node, "
@@ -156,7 +163,7 @@ std::string WhyMoveCannotEnd(const Keyspace* keyspace, const PartitionPlacement&
         "(kvctl node drain)",
         NamesOf(lost));
   }
-  if (keyspace != nullptr && IsQuorum(*keyspace)) {
+  if (is_quorum) {
     // An owner that takes its old place again has nothing to fetch.
     return WasCancelled(moving) ? "" : WhyTooFewOwners(*keyspace, moving, nodes);
   }

@@ -56,6 +56,14 @@ TEST_F(MoveEndTest, ARaftGroupNeedsBothMajoritiesAndWhoComes) {
   EXPECT_THAT(Why({1, 2, 3}, {1, 2, 15}), HasSubstr("no majority without nodes 2 and 3"));
 }
 
+TEST_F(MoveEndTest, ALostMajorityIsNamedOnceTheTargetIsGivenUp) {
+  Remove(3);
+  Remove(4);
+  EXPECT_THAT(Why({1, 2, 3}, {1, 2, 14}), HasSubstr("is moving to node 4"));
+  Remove(2);
+  EXPECT_THAT(Why({1, 2, 3}, {1, 2, 14}), HasSubstr("no majority without nodes 2 and 3"));
+}
+
 TEST_F(MoveEndTest, ANewOwnerNeedsAllWhoMayHaveAWriteAlone) {
   keyspace_.mutable_policy()->set_replication(kv::v1::REPLICATION_QUORUM);
   EXPECT_THAT(Why({1, 2, 3}, {1, 2, 14}), IsEmpty());
