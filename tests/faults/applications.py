@@ -55,7 +55,10 @@ class Application:
             return NOT_JUDGED, dict(self.counts), ["its thread ended with an exception"]
         self._stopped.set()
         self._thread.join(PATIENCE_S)
-        lacks = self.check() if self.have_ended() else f"it has not stopped {PATIENCE_S} s later"
+        try:
+            lacks = self.check() if self.have_ended() else f"it has not stopped {PATIENCE_S} s later"
+        except AssertionError as error:  # the verdicts of the others still count
+            self.wrong.append(str(error))
         if self.wrong:
             return WRONG, dict(self.counts), self.wrong
         return NOT_JUDGED if lacks else 0, dict(self.counts), [lacks] if lacks else []
@@ -104,7 +107,7 @@ class Counter(LibraryApplication):
 class CacheUser(LibraryApplication):
     """Writes far more than a cache's budget, each key once. A get returns that value, until it misses."""
 
-    BUDGET_BYTES, VALUE_BYTES = 1 << 20, 8192
+    BUDGET_BYTES, VALUE_BYTES = 512 << 10, 2048
 
     def __init__(self, run: Any, keyspace: str) -> None:
         super().__init__(run, keyspace, "python")

@@ -40,7 +40,7 @@ def redis_records(endpoint: str) -> set[str]:
 
 
 class BackupFollower(Application):
-    """Restarts the command when it exits, as the manual says that a supervisor should."""
+    """Restarts the command when it exits, as the manual says that a supervisor should, and for a new keyspace."""
 
     pause_s = 1
 
@@ -49,19 +49,20 @@ class BackupFollower(Application):
         self.store, self.log_path = os.path.join(run.cluster.folder, "backups"), run.path("backup-follow.log")
         self.command = [os.path.join(programs, "kvctl"), "--output", "jsonl", "backup", "follow", self.store,
                         "--interval", "5s", "--full-every", "10m"]
-        if programs == BIN:  # 0.3.0 lacks these flags
-            self.command += ["--keep", "2", "--exclude", overload.KEYSPACE]
+        # For a keyspace that is saved, the nodes keep an hour of writes. 0.3.0 cannot exclude one, but takes names.
+        self.more = ["--keep", "2", "--exclude", overload.KEYSPACE] if programs == BIN else run.keyspaces
         self.begun = time.time()
         self.process: subprocess.Popen[bytes] | None = None
 
     def step(self) -> None:
-        code = self.process.poll() if self.process else 0
+        command, code = self.command + self.more, self.process.poll() if self.process else 0
         if code is not None and (code < 0 or code == cluster.USAGE):
             raise AssertionError(f"kvctl backup follow ended with {code}: {self.log_path}")
-        if code is not None:
+        if code is not None or (self.process and self.process.args != command):
+            self.kill()
             self.counts["starts"] += 1
             with open(self.log_path, "ab") as log:
-                self.process = children.start(self.command, stdout=log, stderr=log)
+                self.process = children.start(command, stdout=log, stderr=log)
 
     def snapshots(self) -> list[float]:
         """The times of those that lack nothing."""
@@ -117,6 +118,9 @@ class BackupFollower(Application):
 
     def end(self) -> None:
         super().end()
+        self.kill()
+
+    def kill(self) -> None:
         if self.process:
             self.process.kill()
             self.process.wait()

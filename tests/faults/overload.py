@@ -20,6 +20,7 @@ LOAD = ("--target", "quorate", "--operation", "put", "--pipeline", "--keys", "20
 def begin(run: Any) -> dict[str, Any] | None:
     if kvctl(*CREATE) is None:
         return None
+    run.unchecked.add(KEYSPACE)
     load = children.start([os.path.join(BIN, "kvbench"), "run", "--endpoints", run.endpoints, "--keyspace", KEYSPACE,
                            *LOAD, "--seconds", str(SECONDS), "--output", "json"],
                           stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)

@@ -35,7 +35,7 @@ def replicas_of(partitions):
 
 def listed_partitions(run):
     """(keyspace, number) of each, and its replicas as planned; None: not known."""
-    answers = {keyspace: kvctl("partition", "list", keyspace) for keyspace in run.keyspaces}
+    answers = {keyspace: kvctl("partition", "list", keyspace) for keyspace in (*run.keyspaces, *run.unchecked)}
     if None in answers.values():
         return None
     return {(keyspace, each["partition"]): each for keyspace, answer in answers.items()

@@ -69,6 +69,7 @@ class Run:
         self.workload = workload or WORKLOADS[options.workload]
         self.names = [part.label or part.kind for part in self.workload.parts]
         self.keyspaces = [KEYSPACE + (f"-{number}" if number else "") for number in range(len(self.workload.parts))]
+        self.unchecked = set()  # keyspaces without a history; a lost folder must not cost their majority either
         self.next = None  # the nemesis that waits until all else is mended
         self.is_over = False
         self.begun = 0.0
@@ -282,7 +283,8 @@ class Run:
         verdict = "right" if codes == {0} else "wrong" if WRONG in codes else "not judged"
         names = self.names
         several = len(names) > 1
-        result = {**dataclasses.asdict(self.options), "verdict": verdict, "policies": dict(zip(self.labels(), self.policies)),
+        result = {**dataclasses.asdict(self.options), "verdict": verdict,
+                  "policies": dict(zip(self.labels(), self.policies)),
                   "reasons": [f"{name}: {reason}" if several else reason
                               for name, (_, _, reasons) in zip(names, ended) for reason in reasons],
                   "checkers": {name: counts.pop("checkers", {}) for name, (_, counts, _) in zip(names, ended)},

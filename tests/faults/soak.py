@@ -1,5 +1,6 @@
 """A run with all features at once, which may begin with a rolling upgrade: docs/internals/reliability.md."""
 
+import concurrent.futures
 import os
 import pathlib
 import time
@@ -74,6 +75,7 @@ class Soak(Run):
         os.environ["KVCTL_ENDPOINTS"] = self.endpoints
         self.operate("cluster", "set", "--keep-dropped", "1m")
         self.operate(*overload.CREATE)  # the backup leaves it out by name
+        self.unchecked.add(overload.KEYSPACE)
         try:
             self.start_first_clients()
             backup = self.add("backup", BackupFollower(self, self.first_programs))
@@ -85,7 +87,10 @@ class Soak(Run):
             resources = self.add("resources", Resources(self))
             self.break_things(self.clients.values(), self.options.seconds * (2 / 3 if self.release else 1))
             others = [each for each in self.clients.values() if each not in (resources, backup)]
-            ended = {each: each.finish() for each in (resources, *others, backup)}
+            ended = {resources: resources.finish()}
+            with concurrent.futures.ThreadPoolExecutor(len(others)) as pool:
+                ended.update(zip(others, pool.map(lambda each: each.finish(), others)))
+            ended[backup] = backup.finish()
             return [ended[each] for each in self.clients.values()]
         finally:
             for each in self.clients.values():
