@@ -134,6 +134,8 @@ class CacheUser(LibraryApplication):
             self.wrong.append(f"page/{number} ({self.outcomes[number]}) has a value that it cannot have")
 
     def check(self) -> str | None:
+        while len(self.outcomes) < 3 * self.BUDGET_BYTES // self.VALUE_BYTES:  # a short run has not filled the cache
+            self.step()
         stats = kvctl("keyspace", "stats", self.keyspace)
         if stats and stats["keyspaces"][0]["bytes"] > 1.1 * self.BUDGET_BYTES:
             self.wrong.append(f"the cache is over its budget: {stats}")
@@ -143,7 +145,7 @@ class CacheUser(LibraryApplication):
 class JobQueue(Application):
     """Pushes numbered jobs on a Redis list and pops them, through one node after the other."""
 
-    BACKLOG, PADDING = 200, "." * 200
+    BACKLOG, PADDING = 50, "." * 800
 
     def __init__(self, run: Any, keyspace: str) -> None:
         super().__init__(run, keyspace)
