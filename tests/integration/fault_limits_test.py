@@ -43,7 +43,7 @@ class LimitsTest(unittest.TestCase):
 
     def test_a_fault_that_never_begins_or_is_never_mended(self):
         self.enterContext(mock.patch.object(clients.Clients, "start"))
-        self.enterContext(mock.patch.object(Run, "break_things", lambda run, _: run.end(run.begin("script"))))
+        self.enterContext(mock.patch.object(Run, "break_things", lambda run, *_: run.end(run.begin("script"))))
 
         def expire(program):
             """The step's limit is reached at once, while it waits for the program."""
