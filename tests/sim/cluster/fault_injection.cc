@@ -36,12 +36,15 @@ bool Disturbs(const Fault& fault) {
 
 }  // namespace
 
+bool SimCluster::HoldsBack(const Fault& fault) const {
+  return damage_.undisturbed && Disturbs(fault);
+}
+
 absl::Status SimCluster::Inject(const Fault& fault) {
   const uint32_t node = TargetOf(fault);
   const bool is_there = node >= 1 && node <= size();
   bool met = false;
-  if (damage_.undisturbed && Disturbs(fault)) {
-    ++counts_.held_back;
+  if (HoldsBack(fault)) {
     return absl::OkStatus();
   }
   switch (fault.kind) {

@@ -131,7 +131,6 @@ TEST_F(DamageBudgetTest, NothingElseGoesWrongWhileOnlyOthersKnowWhatIsLost) {
   Inject("isolate 1");
   EXPECT_TRUE(cluster_.IsRunning(1));
   EXPECT_TRUE(network_.CanPass(SimCluster::AddressOf(1), SimCluster::AddressOf(3)));
-  EXPECT_EQ(cluster_.counts().held_back, 2u);
   ASSERT_TRUE(
       scheduler_.RunUntilTrue([this] { return !cluster_.damage().undisturbed; }, seconds(30)));
   Inject("crash 1 power");

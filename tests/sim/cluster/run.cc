@@ -64,6 +64,7 @@ class Runner {
   RunReport Go() {
     if (SetUp()) {
       FaultyPart();
+      InjectHeldBackFaults();
       Heal();
       if (Fine() && !dead_.empty()) {
         AwaitAgreement();
@@ -217,7 +218,9 @@ class Runner {
     trace_.Note("fault: " + ToText(fault));
     const std::vector<std::string> words = WordsOf(ToText(fault));  // "at", when, what, and to whom
     NoteFault(words[2], fmt::format("{}", fmt::join(words.begin() + 3, words.end(), " ")));
-    if (absl::Status done = cluster_.Inject(fault); !done.ok()) {
+    if (cluster_.HoldsBack(fault)) {
+      held_back_.push_back(fault);
+    } else if (absl::Status done = cluster_.Inject(fault); !done.ok()) {
       Fail(fmt::format("{}: {}", ToText(fault), done.ToString()));
     }
   }
@@ -280,6 +283,18 @@ class Runner {
         [this](const absl::Status& refused) { Fail(std::string(refused.message())); });
     RunUntil([&] { return scheduler_.Now() >= end; }, end - begin);
     player_->Stop();  // a plan may have operations for later
+  }
+
+  // A rebuild under load can take most of a run. If that left too few faults, they come after it.
+  void InjectHeldBackFaults() {
+    for (const Fault& fault : std::exchange(held_back_, {})) {
+      if (cluster_.counts().Total() >= kFaultsMin ||
+          !RunUntil([&] { return !cluster_.HoldsBack(fault); }, seconds(90))) {
+        return;
+      }
+      Inject(fault);
+      RunUntil([] { return false; }, seconds(1));
+    }
   }
 
   void Heal() {
@@ -420,9 +435,8 @@ class Runner {
       Fail("positions: " + positions.explanation);
     }
     if (options_.floors && Fine()) {
-      // A rebuild under load can take most of a run, and is as much to show as what it held back.
-      const uint64_t faults = cluster_.counts().Total() + cluster_.counts().held_back;
-      for (const std::string& shortfall : ShortfallsOf(plan_, workloads_, faults)) {
+      for (const std::string& shortfall :
+           ShortfallsOf(plan_, workloads_, cluster_.counts().Total())) {
         Fail(shortfall);
       }
     }
@@ -552,6 +566,7 @@ class Runner {
   MonotonicTime faulty_since_;
   MonotonicTime healed_at_;
   History faults_;
+  std::vector<Fault> held_back_;
   // A minority of each group, and of the meta group.
   const std::set<uint32_t> dead_ =
       plan_.knobs.nodes >= 3 && plan_.knobs.dead_node != 0

@@ -16,7 +16,6 @@ constexpr uint64_t kOkOfEachMin = 500;
 // Of a run with few operations, as of one workload alone, a third and an eighth of them are enough.
 constexpr uint64_t kPlannedPerOkOfAll = 3;
 constexpr uint64_t kPlannedPerOkOfEach = 8;
-constexpr uint64_t kFaultsMin = 5;
 // One read and one write for so many operations that a workload was to do, each workload by itself:
 // a store that refuses all transactions still takes single writes.
 constexpr uint64_t kPlannedPerOkMin = 50;

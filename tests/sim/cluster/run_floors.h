@@ -12,6 +12,8 @@
 
 namespace quorate::sim {
 
+inline constexpr uint64_t kFaultsMin = 5;
+
 // Returns a sentence for each thing of which a finished run has seen too little to count.
 [[nodiscard]] std::vector<std::string> ShortfallsOf(
     const RunPlan& plan, const std::map<std::string, std::unique_ptr<Workload>>& workloads,

@@ -45,8 +45,6 @@ struct FaultCounts {
   uint64_t nodes_replaced = 0;
   // Leases that had run out when their node went on after a pause, so that it refused a read.
   uint64_t leases_refused = 0;
-  // Faults that did not come, because a node was recovering from a loss that only its peers knew.
-  uint64_t held_back = 0;
 
   // Faults that met somebody, by their first word (fault_schedule.h); what only heals is not here.
   std::map<std::string, uint64_t> injected;
@@ -118,6 +116,9 @@ class SimCluster {
   void Stop(uint32_t node, CrashKind kind);
   // Does what the fault says; one that does not fit (a crash of a crashed node) is passed over.
   absl::Status Inject(const Fault& fault);
+  // Whether Inject would pass it over, because a node recovers from a loss that only its peers
+  // know.
+  [[nodiscard]] bool HoldsBack(const Fault& fault) const;
   // Ends all faults and starts what is down, but for those of `dead`: they are down from now on.
   absl::Status HealAll(const std::set<uint32_t>& dead = {});
   // What an operator does where a disk is lost: its node starts with an empty folder, as another
