@@ -168,17 +168,19 @@ void PartitionBatch::OnResults(const Target& target,
 }
 
 absl::Status PartitionBatch::DecidingRefusal(bool some_ended) const {
+  // The last of these that an item has decides.
+  enum class Priority { kIdleOverflow, kFinalExpiry, kOverflow, kOther, kRenewable, kMaybeApplied };
   const auto priority = [this, some_ended](const Item& item) {
     switch (ReasonOf(item.refusal)) {
       case kv::v1::REASON_ANSWER_TOO_LARGE:
         // If nothing ended, the values that did fit were read behind an expired write.
-        return some_ended ? 2 : 0;
+        return some_ended ? Priority::kOverflow : Priority::kIdleOverflow;
       case kv::v1::REASON_REQUEST_ID_EXPIRED:
         // If the id cannot be renewed, this ends all items, so the others go first.
-        return maybe_applied() ? 1 : 4;
+        return maybe_applied() ? Priority::kFinalExpiry : Priority::kRenewable;
       default:
         // The operation must learn of a write that may be applied, or it would renew its id.
-        return item.maybe_applied ? 5 : 3;
+        return item.maybe_applied ? Priority::kMaybeApplied : Priority::kOther;
     }
   };
   const auto deciding = std::ranges::max_element(left_, {}, priority);
