@@ -74,9 +74,9 @@ Coroutine<RecordPage> SourceReader::Next(SharedView view, GroupPlace place, Quer
   if (!IsQuorum(*place.keyspace)) {
     co_return co_await NextOfRaft(place, query);
   }
-  co_return co_await NextOfOwners(
-      QuorumPartitionIn(*view, *place.keyspace, *place.placement, {kv::v1::QUORUM_SIZE_ALL}),
-      query);
+  QuorumPartition partition =
+      QuorumPartitionIn(*view, *place.keyspace, *place.placement, {kv::v1::QUORUM_SIZE_ALL});
+  co_return co_await NextOfOwners(std::move(partition), query);
 }
 
 uint64_t SourceReader::GroupTimeUs() const {
