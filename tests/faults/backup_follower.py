@@ -49,13 +49,14 @@ class BackupFollower(Application):
         self.store, self.log_path = os.path.join(run.cluster.folder, "backups"), run.path("backup-follow.log")
         self.command = [os.path.join(programs, "kvctl"), "--output", "jsonl", "backup", "follow", self.store,
                         "--interval", "5s", "--full-every", "10m"]
-        # For a keyspace that is saved, the nodes keep an hour of writes. 0.3.0 cannot exclude one, but takes names.
-        self.more = ["--keep", "2", "--exclude", overload.KEYSPACE] if programs == BIN else run.keyspaces
+        self.is_released = programs != BIN
         self.begun = time.time()
         self.process: subprocess.Popen[bytes] | None = None
 
     def step(self) -> None:
-        command, code = self.command + self.more, self.process.poll() if self.process else 0
+        # For a keyspace that is saved, the nodes keep an hour of writes. 0.3.0 cannot exclude one, but takes names.
+        more = self.run.keyspaces if self.is_released else ["--keep", "2", "--exclude", overload.KEYSPACE]
+        command, code = self.command + more, self.process.poll() if self.process else 0
         if code is not None and (code < 0 or code == cluster.USAGE):
             raise AssertionError(f"kvctl backup follow ended with {code}: {self.log_path}")
         if code is not None or (self.process and self.process.args != command):

@@ -28,7 +28,6 @@ class Part:
 class Workload:
     about: str
     parts: tuple
-    partitions: int = 4
 
     @property
     def uses_redis(self) -> bool:

@@ -113,7 +113,7 @@ def restart(run):
 
 def move(run):
     """A replica goes to a node that has none of its partition, and goes on by itself."""
-    keyspace, partition = run.rng.choice(run.keyspaces), str(run.rng.randrange(run.workload.partitions))
+    keyspace, partition = run.rng.choice(run.keyspaces), str(run.rng.randrange(run.partitions))
     listed, described = kvctl("node", "list"), kvctl("partition", "describe", keyspace, partition)
     held = [each["node"] for each in described["replicas"]] if described else []
     free = [each["id"] for each in listed["nodes"] if each["id"] not in held and not each["drained"]] if listed else []

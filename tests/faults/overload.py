@@ -10,17 +10,22 @@ from cluster import BIN
 from repair import kvctl
 
 KEYSPACE = "overload"
-CREATE = ("keyspace", "create", KEYSPACE, "--partitions", "4")
 SECONDS = 6
 LASTS_S = (SECONDS + 2, SECONDS + 4)
 LOAD = ("--target", "quorate", "--operation", "put", "--pipeline", "--keys", "2000", "--value-bytes", "8192",
         "--random-values", "--rate", "20000", "--clients", "2048", "--deadline-ms", "1000", "--warm-up", "0")
 
 
-def begin(run: Any) -> dict[str, Any] | None:
-    if kvctl(*CREATE) is None:
-        return None
+def create_keyspace(run: Any) -> bool:
+    if kvctl("keyspace", "create", KEYSPACE, "--partitions", "4") is None:
+        return False
     run.unchecked.add(KEYSPACE)
+    return True
+
+
+def begin(run: Any) -> dict[str, Any] | None:
+    if not create_keyspace(run):
+        return None
     load = children.start([os.path.join(BIN, "kvbench"), "run", "--endpoints", run.endpoints, "--keyspace", KEYSPACE,
                            *LOAD, "--seconds", str(SECONDS), "--output", "json"],
                           stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)

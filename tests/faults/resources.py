@@ -1,5 +1,6 @@
 """What the spared nodes of a soak use: memory, threads, open files and disk space must level off."""
 
+import collections
 import contextlib
 import json
 import os
@@ -18,6 +19,8 @@ SECONDS_MIN = 1800
 SHARE = 0.15
 SLACK = {"memory MiB": 16, "threads": 2, "files": 16, "disk MiB": 32}
 PARTS_SHOWN = 6
+# Readers start on demand until there are --readers of them, so they have this limit and need not level off.
+READERS_MAX = 64
 
 
 def disk_bytes(directory: str) -> int:
@@ -30,19 +33,23 @@ def disk_bytes(directory: str) -> int:
     return total
 
 
-def threads_of(pid: int) -> int:
-    """Without the readers, which start on demand until there are --readers of them."""
-    count = 0
+def threads_of(pid: int) -> collections.Counter[str]:
+    """By name."""
+    names: collections.Counter[str] = collections.Counter()
     for name in pathlib.Path(f"/proc/{pid}/task").glob("*/comm"):
         with contextlib.suppress(OSError):  # it has ended
-            count += name.read_text(encoding="ascii") != "reader\n"
-    return count
+            names[name.read_text(encoding="ascii").strip()] += 1
+    return names
 
 
-def use_of(node: Any) -> dict[str, int]:
+def use_of(node: Any) -> dict[str, Any]:
     with open(f"/proc/{node.process.pid}/status", encoding="ascii") as lines:
         status = {words[0]: words[1] for words in map(str.split, lines) if len(words) > 1}
-    return {"memory MiB": int(status["VmRSS:"]) >> 10, "threads": threads_of(node.process.pid),
+    threads = threads_of(node.process.pid)
+    if threads["reader"] > READERS_MAX:
+        raise AssertionError(f"{node.name} has {threads['reader']} readers")
+    return {"memory MiB": int(status["VmRSS:"]) >> 10, "threads": threads.total() - threads["reader"],
+            "threads by name": threads,
             "files": len(os.listdir(f"/proc/{node.process.pid}/fd")), "disk MiB": disk_bytes(node.data_dir) >> 20}
 
 
@@ -62,7 +69,7 @@ class Resources(Application):
 
     def __init__(self, run: Any) -> None:
         super().__init__(run, "")
-        self.samples: dict[Any, list[dict[str, int]]] = {node: [] for node in run.nodes if node.is_spared}
+        self.samples: dict[Any, list[dict[str, Any]]] = {node: [] for node in run.nodes if node.is_spared}
         self.begun = time.monotonic()
 
     def step(self) -> None:

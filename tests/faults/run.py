@@ -54,6 +54,8 @@ def nemesis_of(name):
 
 class Run:
 
+    partitions = 4  # of each keyspace, at first
+
     def __init__(self, options, folder, workload=None):
         self.options = options
         self.folder = os.path.abspath(folder)
@@ -163,7 +165,7 @@ class Run:
     def create(self, keyspace, policy):
         self.policies.append(" ".join(policy))
         created = cluster.run([os.path.join(BIN, "kvctl"), "--timeout", "60s", "--output", "json", "keyspace", "create",
-                               keyspace, "--partitions", str(self.workload.partitions), *policy])
+                               keyspace, "--partitions", str(self.partitions), *policy])
         if "keyspace-exists" in created.errors or (created.code == 0 and not created.json()["created"]):
             raise SystemExit(f"the keyspace {keyspace} is there already, and clients take an empty one; if it is of an "
                              f"earlier run: kvctl keyspace drop {keyspace}")

@@ -11,12 +11,11 @@ import nemeses
 import overload
 import regions
 import released
-import repair
 import wired
 from applications import NOT_JUDGED, CacheUser, Counter, JobQueue
 from backup_follower import BackupFollower
 from clients import QUORUM, WORKLOADS, Clients, Part, Workload
-from cluster import BIN, PATIENCE_S, wait_until
+from cluster import BIN, PATIENCE_S, until_served, wait_until
 from resources import Resources
 from run import CALM_S, KEYSPACE, Run, RunOptions
 
@@ -31,6 +30,8 @@ LATER = {"redis": WORKLOADS["redis"].parts[0],
 COUNTERS, LIBRARIES = "counters", ("python", "node")
 # Up to this length a soak has the pace of other runs. A longer one has the same number of faults of each kind.
 SECONDS_AT_FULL_PACE = 240
+# RocksDB keeps the blocks of deleted files until its cache is full. A larger one would still fill after an hour.
+CACHE_BYTES = "32MiB"
 
 
 def lacking(upgrade_from: str | None) -> str | None:
@@ -55,11 +56,12 @@ class Soak(Run):
 
     def __init__(self, options: RunOptions, folder: str) -> None:
         super().__init__(options, folder, Workload("all features", (*FIRST.values(), *LATER.values())))
+        os.environ.setdefault("KVD_CACHE_BYTES", CACHE_BYTES)
         self.calm_s = [each * max(1, options.seconds / SECONDS_AT_FULL_PACE) for each in CALM_S]
         self.release = released.RELEASES[options.upgrade_from] if options.upgrade_from else None
         self.first_programs = str(released.folder(self.release)) if self.release else BIN
         self.programs = [BIN, self.first_programs]
-        self.names, self.keyspaces = [], []
+        self.keyspaces = []
         self.clients: dict[str, Any] = {}  # by name
         self.unplaced: dict[str, tuple[str, ...]] = {}  # keyspaces of the release, and their policies
 
@@ -74,8 +76,7 @@ class Soak(Run):
         self.begun = time.monotonic()
         os.environ["KVCTL_ENDPOINTS"] = self.endpoints
         self.operate("cluster", "set", "--keep-dropped", "1m")
-        self.operate(*overload.CREATE)  # the backup leaves it out by name
-        self.unchecked.add(overload.KEYSPACE)
+        wait_until(lambda: overload.create_keyspace(self), PATIENCE_S, "the keyspace that the backup excludes is there")
         try:
             self.start_first_clients()
             backup = self.add("backup", BackupFollower(self, self.first_programs))
@@ -98,17 +99,12 @@ class Soak(Run):
 
     def operate(self, *words: str) -> None:
         """Repeats the command until the cluster takes it; a copy may be under way."""
-        def is_done() -> bool:
-            results.append(self.cluster.kvctl(*words))
-            time.sleep(results[-1].code and 1)
-            return bool(results[-1].code == 0)
-        results: list[Any] = []
-        with repair.explained_by(lambda: repr(results[-1])):
-            wait_until(is_done, PATIENCE_S, f"kvctl {' '.join(words)}")
+        result = until_served(lambda: self.cluster.kvctl(*words), PATIENCE_S, again=range(1, 256))
+        if result.code != 0:
+            raise AssertionError(f"kvctl {' '.join(words)}: {result}")
 
     def add(self, name: str, clients: Any, *arguments: Any) -> Any:
         self.clients[name] = clients
-        self.names.append(name)
         with limits.step(f"{name} starts"):
             clients.start(*arguments)
         return clients
@@ -159,7 +155,7 @@ class Soak(Run):
             node.wait_ready()
 
     def judge(self, ended: list[Any]) -> Any:
-        judged = []
+        judged, self.names = [], list(self.clients)
         for name, (code, counts, reasons) in zip(self.names, ended):
             self.say(f"{name}: " + ", ".join(f"{count} {what}" for what, count in counts.items() if what != "checkers"))
             lacks = None if code else too_little(counts)
