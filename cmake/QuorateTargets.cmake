@@ -14,9 +14,10 @@ function(quorate_compile_options target)
     target_compile_options(${target} PRIVATE -Wthread-safety)
   elseif(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
     # GCC means more by these than Clang does: fields that designated initializers leave at their
-    # defaults, arguments named as members, and anonymous namespaces of sources compiled together.
+    # defaults, arguments named as members, anonymous namespaces of sources compiled together, and
+    # protected destructors of classes with a friend.
     target_compile_options(${target} PRIVATE
-      -Wno-missing-field-initializers -Wno-shadow -Wno-subobject-linkage)
+      -Wno-missing-field-initializers -Wno-shadow -Wno-subobject-linkage -Wno-non-virtual-dtor)
   endif()
 endfunction()
 
