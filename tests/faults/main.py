@@ -23,6 +23,8 @@ from run import Run, RunOptions  # noqa: E402
 RIGHT, WRONG, USAGE = 0, 1, 2
 SOAK_NEMESES = ["kill", "restart", "pause", "wipe", "move", "repartition", "region", "isolate", "bridge", "lossy",
                 "slow-sync", "flood", "overload"]
+# RocksDB keeps the blocks of deleted files until its cache is full. A larger one would still fill after an hour.
+SOAK_SETTINGS = {"KVD_CACHE_BYTES": "32MiB"}
 
 
 def list_of(known, what):
@@ -153,7 +155,7 @@ def main():
         print(missing, file=sys.stderr)
         return USAGE
     os.environ["PATH"] += ":/usr/sbin:/sbin"  # iptables and mkfs.ext4
-    os.environ.update({**SEVERAL_LOOPS, **os.environ})
+    os.environ.update({**SEVERAL_LOOPS, **(SOAK_SETTINGS if options.soak else {}), **os.environ})
     if options.matrix:
         return matrix.play(options, os.path.abspath(__file__))
     if not (options.endpoints or options.proxies):

@@ -30,8 +30,6 @@ LATER = {"redis": WORKLOADS["redis"].parts[0],
 COUNTERS, LIBRARIES = "counters", ("python", "node")
 # Up to this length a soak has the pace of other runs. A longer one has the same number of faults of each kind.
 SECONDS_AT_FULL_PACE = 240
-# RocksDB keeps the blocks of deleted files until its cache is full. A larger one would still fill after an hour.
-CACHE_BYTES = "32MiB"
 
 
 def lacking(upgrade_from: str | None) -> str | None:
@@ -56,7 +54,6 @@ class Soak(Run):
 
     def __init__(self, options: RunOptions, folder: str) -> None:
         super().__init__(options, folder, Workload("all features", (*FIRST.values(), *LATER.values())))
-        os.environ.setdefault("KVD_CACHE_BYTES", CACHE_BYTES)
         self.calm_s = [each * max(1, options.seconds / SECONDS_AT_FULL_PACE) for each in CALM_S]
         self.release = released.RELEASES[options.upgrade_from] if options.upgrade_from else None
         self.first_programs = str(released.folder(self.release)) if self.release else BIN

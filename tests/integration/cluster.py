@@ -129,6 +129,7 @@ def until_served(ask, seconds, again=(UNREACHABLE,)):
         result = ask()
         if result.code not in again or time.monotonic() - begin >= seconds:
             return result
+        time.sleep(0.5)
 
 
 class Node:

@@ -168,13 +168,13 @@ void PartitionBatch::OnResults(const Target& target,
 }
 
 absl::Status PartitionBatch::DecidingRefusal(bool some_ended) const {
-  // The last of these that an item has decides.
-  enum class Priority { kIdleOverflow, kFinalExpiry, kOverflow, kOther, kRenewable, kMaybeApplied };
+  // Lowest first. The refusal with the highest priority decides what the next attempt does.
+  enum class Priority { kNoProgress, kFinalExpiry, kOverflow, kOther, kRenewable, kMaybeApplied };
   const auto priority = [this, some_ended](const Item& item) {
     switch (ReasonOf(item.refusal)) {
       case kv::v1::REASON_ANSWER_TOO_LARGE:
         // If nothing ended, the values that did fit were read behind an expired write.
-        return some_ended ? Priority::kOverflow : Priority::kIdleOverflow;
+        return some_ended ? Priority::kOverflow : Priority::kNoProgress;
       case kv::v1::REASON_REQUEST_ID_EXPIRED:
         // If the id cannot be renewed, this ends all items, so the others go first.
         return maybe_applied() ? Priority::kFinalExpiry : Priority::kRenewable;

@@ -129,6 +129,8 @@ TEST_F(DamageBudgetTest, NothingElseGoesWrongWhileOnlyOthersKnowWhatIsLost) {
   EXPECT_TRUE(network_.CanPass(SimCluster::AddressOf(1), SimCluster::AddressOf(3)));
   Inject("crash 1 power");
   Inject("isolate 1");
+  EXPECT_TRUE(cluster_.HoldsBack(*ParseFault("at 0s isolate 1")));
+  EXPECT_FALSE(cluster_.HoldsBack(*ParseFault("at 0s restart 1")));
   EXPECT_TRUE(cluster_.IsRunning(1));
   EXPECT_TRUE(network_.CanPass(SimCluster::AddressOf(1), SimCluster::AddressOf(3)));
   ASSERT_TRUE(

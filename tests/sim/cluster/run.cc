@@ -215,12 +215,15 @@ class Runner {
   }
 
   void Inject(const Fault& fault) {
+    if (cluster_.HoldsBack(fault)) {
+      trace_.Note("held back: " + ToText(fault));
+      held_back_.push_back(fault);
+      return;
+    }
     trace_.Note("fault: " + ToText(fault));
     const std::vector<std::string> words = WordsOf(ToText(fault));  // "at", when, what, and to whom
     NoteFault(words[2], fmt::format("{}", fmt::join(words.begin() + 3, words.end(), " ")));
-    if (cluster_.HoldsBack(fault)) {
-      held_back_.push_back(fault);
-    } else if (absl::Status done = cluster_.Inject(fault); !done.ok()) {
+    if (absl::Status done = cluster_.Inject(fault); !done.ok()) {
       Fail(fmt::format("{}: {}", ToText(fault), done.ToString()));
     }
   }
@@ -293,6 +296,7 @@ class Runner {
         return;
       }
       Inject(fault);
+      ++report_.counts["late_faults"];
       RunUntil([] { return false; }, seconds(1));
     }
   }
