@@ -17,6 +17,12 @@ from cluster import BIN, PATIENCE_S, wait_until
 
 # Each repartitioning starts a full backup, and each fault may keep one from being complete.
 GAP_S_MAX = 600
+INCOMPLETE = 12  # kvctl's exit code
+
+
+def is_sound(backups: list[dict[str, Any]]) -> bool:
+    """One that was taken during a fault may lack keyspaces, but none is damaged, and the last lacks nothing."""
+    return backups[-1]["ok"] is True and all(each["ok"] is not None and not each["faults"] for each in backups)
 
 
 def records(keyspace: str, nodes: cluster.Cluster) -> set[str]:
@@ -95,10 +101,12 @@ class BackupFollower(Application):
         try:
             other.enable_resp()
             other.start_and_init()
-            for words in (("backup", "verify", self.store),
-                          ("restore", self.store, "--regions", "any", "--replicas", "3")):
-                if (result := other.kvctl(*words, timeout=PATIENCE_S)).code != 0:
-                    raise AssertionError(f"kvctl {' '.join(words)}: {result}")
+            verified = other.kvctl("backup", "verify", self.store, timeout=PATIENCE_S)
+            if verified.code not in (0, INCOMPLETE) or not is_sound(verified.json()["backups"]):
+                raise AssertionError(f"kvctl backup verify: {verified}")
+            restored = other.kvctl("restore", self.store, "--regions", "any", "--replicas", "3", timeout=PATIENCE_S)
+            if restored.code != 0:
+                raise AssertionError(f"kvctl restore: {restored}")
             for keyspace in self.run.keyspaces:
                 self.compare(keyspace, other)
         finally:

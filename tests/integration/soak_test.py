@@ -89,6 +89,12 @@ class ChecksTest(unittest.TestCase):
                 follower.compare("a", other)
             self.assertEqual(not follower.wrong, is_right, (replication, copy))
 
+    def test_only_an_earlier_backup_may_lack_keyspaces(self):
+        whole, incomplete = {"ok": True, "faults": []}, {"ok": False, "faults": []}
+        self.assertTrue(backup_follower.is_sound([incomplete, whole]))
+        for backups in ([whole, incomplete], [{"ok": False, "faults": ["a"]}, whole], [{"ok": None, "faults": []}, whole]):
+            self.assertFalse(backup_follower.is_sound(backups), backups)
+
     def test_steady_growth_is_noticed_but_not_a_warm_up_or_a_peak(self):
         self.assertEqual(resources.growth("files", range(100, 400)), "files grew from 250 to 350")
         self.assertIsNone(resources.growth("files", [*range(100), *[100] * 180, *[1000] * 20]))
