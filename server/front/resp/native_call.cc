@@ -7,6 +7,7 @@
 
 #include "proto/error_detail.h"
 #include "proto/session_token.h"
+#include "server/entry/admission.h"
 #include "server/redis/command.h"
 
 namespace quorate::resp {
@@ -138,6 +139,12 @@ void NativeCall::OnValue(Step* step, kv::v1::GetResponse& response) {
 void NativeCall::OnError(Step* step, const absl::Status& error) {
   const kv::v1::ErrorDetail detail = DetailOf(error).value_or(kv::v1::ErrorDetail());
   Remember(detail.session_token());
+  // No attempt was applied, so a new id is safe.
+  if (detail.reason() == kv::v1::REASON_REQUEST_ID_EXPIRED && !step->unknown) {
+    step->id = parts_.port->NewRequestId();
+    OnError(step, RefusalToRetry(kv::v1::REASON_QUEUE_FULL, 1, "the request id was too old"));
+    return;
+  }
   switch (detail.reason()) {
     case kv::v1::REASON_KEY_NOT_FOUND:
     case kv::v1::REASON_CONDITION_FALSE:

@@ -384,6 +384,21 @@ TEST_F(SessionTest, NativeWriteStaysUnknownIfItsRetriesAreRefused) {
   EXPECT_EQ(Words("auth raft x\nset a 1\n"), "+OK -UNKNOWN");
 }
 
+TEST_F(SessionTest, NativeWriteRenewsAnExpiredIdUnlessItMayBeApplied) {
+  const absl::Status expired =
+      MakeError(kv::v1::REASON_REQUEST_ID_EXPIRED, kv::v1::OUTCOME_UNKNOWN, "old");
+  LoseFirstPut(expired);
+  EXPECT_EQ(Words("auth raft x\nset a 1\n"), "+OK -UNKNOWN");
+  EXPECT_EQ(std::exchange(puts, {}).size(), 2U);
+  service.put = [&](const auto&, const auto& request, auto reply) {
+    puts.push_back(request);
+    puts.size() == 1 ? reply(expired) : reply(kv::v1::PutResponse());
+  };
+  EXPECT_EQ(Words("set a 1\n"), "+OK");
+  ASSERT_EQ(puts.size(), 2U);
+  EXPECT_NE(puts[0].header().request_id().sequence(), puts[1].header().request_id().sequence());
+}
+
 TEST_F(SessionTest, UnknownQuorumWriteIsNeverRepeated) {
   LoseFirstPut();
   EXPECT_EQ(Words("auth quorum x\nset a 1\n"), "+OK -UNKNOWN");
