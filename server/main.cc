@@ -178,6 +178,7 @@ NodeOptions ToNodeOptions(const KvdOptions& options, const NodeSize& size, Reque
   node.first_settings.set_keep_dropped_ms(kFirstKeepDroppedMs);
   node.cache_bytes = size.cache_bytes;
   node.log_cache_bytes = size.log_cache_bytes;
+  node.use_table_bytes = size.use_table_bytes;
   node.write_buffer_bytes = size.write_buffer_bytes;
   node.compaction_jobs = size.compaction_jobs;
   node.ballast_bytes_max = options.ballast_bytes_max;
@@ -186,6 +187,7 @@ NodeOptions ToNodeOptions(const KvdOptions& options, const NodeSize& size, Reque
   node.replication.log_bytes_max = options.log_bytes_max;
   node.replication.snapshot_bytes_per_second = options.snapshot_bytes_per_second;
   node.replication.snapshots_max = options.snapshots_max;
+  node.replication.request_memory_bytes = size.request_memory_bytes;
   node.scripts = redis::NewLuaRunner;
   node.entry = entry;
   node.requires_tls = options.tls == TlsMode::kRequire;

@@ -58,13 +58,15 @@ absl::Status Node::Start() {
                           .requests = parts.requests.get(),
                           .control = parts.membership.get(),
                           .notes = parts.notes.get(),
-                          .wakeups = parts.wakeups.get()});
+                          .wakeups = parts.wakeups.get(),
+                          .trims = parts.trimmer.get()});
   runtime_.workers[0]->Post([this, &parts] {
     parts.repair->Start();
     parts.hints->Start();
     parts.policies->Start();
     parts.purges->Start();
     parts.data_checks->Start();
+    parts.trimmer->Start(runtime_.workers[0]);
     parts.transactions->Start(runtime_.workers[0], runtime_.clock);
     parts.backups->Start(runtime_.workers[0], runtime_.clock);
     parts.copies->Start(runtime_.workers[0], runtime_.clock);
@@ -124,7 +126,7 @@ void Node::ComposeReplicas() {
   parts.meta = std::make_unique<MetaGroup>(parts.state_publisher.get());
   parts.feed = std::make_unique<ChangeFeed>(options_.watches.feed_bytes_each,
                                             options_.watches.feed_bytes_max);
-  parts.caches = std::make_unique<Caches>(runtime_, parts.data.get());
+  parts.caches = std::make_unique<Caches>(runtime_, parts.data.get(), options_.use_table_bytes);
   parts.host = ReplicaHost::Create(runtime_, parts.replication,
                                    {.data = parts.data.get(),
                                     .log = parts.log.get(),
@@ -419,6 +421,13 @@ void Node::ComposeMaintenance() {
                                 .metrics = runtime_.metrics.get(),
                                 .messenger = parts.messenger.get()},
       options_.data_checks);
+  parts.trimmer = std::make_unique<DeduplicationTrimmer>(
+      DeduplicationTrimmer::Parts{.clock = runtime_.clock,
+                                  .host = parts.host.get(),
+                                  .view = &parts.view,
+                                  .metrics = runtime_.metrics.get(),
+                                  .messenger = parts.messenger.get()},
+      options_.replication.request_memory_bytes);
 }
 
 void Node::ComposePolicies() {

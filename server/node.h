@@ -64,6 +64,8 @@ struct NodeOptions {
   size_t cache_bytes = size_t{256} << 20;
   // The recent log entries that stay in memory.
   size_t log_cache_bytes = size_t{32} << 20;
+  // The tables that say which keys of cache keyspaces are used.
+  size_t use_table_bytes = size_t{256} << 20;
   // The memtable size of each of the two RocksDB instances.
   size_t write_buffer_bytes = size_t{64} << 20;
   // How many compactions each of them may run at once.

@@ -23,6 +23,7 @@
 #include "server/exchange/request_sampler.h"
 #include "server/jobs/copy/keyspace_copies.h"
 #include "server/maintenance/consistency_checker.h"
+#include "server/maintenance/deduplication_trimmer.h"
 #include "server/maintenance/owner_stream.h"
 #include "server/maintenance/policy_changer.h"
 #include "server/maintenance/tombstone_purger.h"
@@ -121,6 +122,7 @@ struct NodeParts {
   std::unique_ptr<PolicyChanger> policies;
   std::unique_ptr<TombstonePurger> purges;
   std::unique_ptr<ConsistencyChecker> data_checks;
+  std::unique_ptr<DeduplicationTrimmer> trimmer;
   std::unique_ptr<redis::WakeupExchange> wakeups;
   std::unique_ptr<redis::Executors> redis;
   // The services that execute requests locally: one for client threads, one for the node's loops.

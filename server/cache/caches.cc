@@ -10,8 +10,6 @@
 namespace quorate {
 namespace {
 
-// The use tables of a node share this in proportion to their partitions' budgets.
-constexpr double kAllTableBytesMax = 256 << 20;
 // A table is halved under its partition's lock, which must not take long.
 constexpr size_t kTableBytesMax = size_t{64} << 20;
 // This much is granted beside a far larger cache too.
@@ -31,8 +29,9 @@ MetricName ByKeyspace(std::string name, std::string help) {
 
 }  // namespace
 
-Caches::Caches(const Runtime& runtime, const DataStore* data)
-    : context_{
+Caches::Caches(const Runtime& runtime, const DataStore* data, size_t table_bytes)
+    : table_bytes_(static_cast<double>(table_bytes)),
+      context_{
           .clock = runtime.clock,
           .control = runtime.workers[0],
           .data = data,
@@ -71,7 +70,7 @@ void Caches::SetReplicas(const std::vector<ReplicaSpec>& specs) {
       partition = std::make_shared<CachePartition>(&context_, spec);
     }
     const double part = static_cast<double>(spec.cache.share_bytes) / all_shares;
-    partition->Configure(spec, std::clamp(static_cast<size_t>(part * kAllTableBytesMax),
+    partition->Configure(spec, std::clamp(static_cast<size_t>(part * table_bytes_),
                                           kTableBytesGranted, kTableBytesMax));
   }
   {

@@ -22,7 +22,8 @@ class CachePartition;
 // Other groups are ignored, and always have room. The node owns it. Thread-safe.
 class Caches final : public CacheKeeper {
  public:
-  Caches(const Runtime& runtime, const DataStore* data);
+  // The use tables share `table_bytes` in proportion to their partitions' budgets.
+  Caches(const Runtime& runtime, const DataStore* data, size_t table_bytes);
 
   // Call this before the first SetReplicas.
   void EvictRedisBy(RedisEvictor* redis) { context_.redis = redis; }
@@ -46,6 +47,7 @@ class Caches final : public CacheKeeper {
   // Sums the stored bytes, or the shares, of the partitions that this node leads.
   [[nodiscard]] std::vector<Sample> BytesByKeyspace(bool shares) const;
 
+  const double table_bytes_;
   CacheContext context_;
   mutable Mutex mutex_;
   Partitions partitions_ ABSL_GUARDED_BY(mutex_);

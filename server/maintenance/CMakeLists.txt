@@ -1,8 +1,9 @@
 quorate_library(quorate_maintenance
-  SOURCES consistency_checker.cc hinted_handoff.cc owner_stream.cc policy_changer.cc tombstone_purger.cc
-          repair_scheduler.cc
+  SOURCES consistency_checker.cc deduplication_trimmer.cc hinted_handoff.cc owner_stream.cc policy_changer.cc
+          tombstone_purger.cc repair_scheduler.cc
   DEPENDS quorate_quorum)
 
 quorate_test(maintenance_test ONE_THREAD
-  SOURCES consistency_checker_test.cc hinted_handoff_test.cc owner_stream_test.cc purge_requests_test.cc
+  SOURCES consistency_checker_test.cc deduplication_trimmer_test.cc hinted_handoff_test.cc owner_stream_test.cc
+          purge_requests_test.cc
   DEPENDS quorate_maintenance quorate_runtime_testing)

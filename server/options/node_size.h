@@ -26,6 +26,8 @@ struct NodeSize {
   size_t cache_bytes = 0;
   size_t log_cache_bytes = 0;
   size_t write_buffer_bytes = 0;
+  size_t request_memory_bytes = 0;  // for the deduplication tables
+  size_t use_table_bytes = 0;       // for the use tables of cache keyspaces
 };
 
 // The threads are in proportion to their shares of a write's processor time. The cache and the
@@ -47,7 +49,9 @@ struct NodeSize {
   const size_t write_buffer =
       std::clamp(memory / 22 / kMiB, size_t{8}, 64 * std::min<size_t>(workers, 4)) * kMiB / divisor;
   const size_t usual_cache = std::max(memory / 5 / kCacheStep * kCacheStep, kCacheStep) / divisor;
-  const size_t beside_cache = kProgramBytes + log_cache + (2 * write_buffer);
+  const size_t requests = memory / 16 / divisor;
+  const size_t uses = std::min(requests / 2, 256 * kMiB);
+  const size_t beside_cache = kProgramBytes + log_cache + (2 * write_buffer) + requests + uses;
   const size_t cache_max =
       limit == 0 ? SIZE_MAX : std::max(limit / 4 * 3, beside_cache + usual_cache) - beside_cache;
   return {.cores = cores,
@@ -57,7 +61,9 @@ struct NodeSize {
           .compaction_jobs = std::clamp<size_t>(cores / 4, 1, 8),
           .cache_bytes = std::min(options.cache_bytes.value_or(usual_cache), cache_max),
           .log_cache_bytes = log_cache,
-          .write_buffer_bytes = write_buffer};
+          .write_buffer_bytes = write_buffer,
+          .request_memory_bytes = requests,
+          .use_table_bytes = uses};
 }
 
 }  // namespace quorate

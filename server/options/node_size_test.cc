@@ -40,7 +40,7 @@ TEST(NodeSizeTest, CacheThatWouldStopAllWritesIsLowered) {
   };
   EXPECT_EQ(cache_within("0"), 1024);
   EXPECT_EQ(cache_within("2GiB"), 1024);
-  EXPECT_EQ(cache_within("1GiB"), 564);
+  EXPECT_EQ(cache_within("1GiB"), 468);
   EXPECT_EQ(cache_within("128MiB"), 8);
   const std::vector<std::string> flags = {"--data-dir", "/data", "--cache-bytes", "1GiB"};
   const KvdOptions options = ParseKvdOptions(flags, {}, "", "").value().options;

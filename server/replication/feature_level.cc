@@ -119,6 +119,9 @@ uint32_t FeatureLevelOf(const internal::v1::Command& command) {
   if (command.has_cluster()) {
     return FeatureLevelOf(command.cluster());
   }
+  if (command.has_trim()) {
+    return kTrimsFrom;
+  }
   if (command.has_evict()) {
     return kCachesFrom;
   }

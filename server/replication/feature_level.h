@@ -14,7 +14,7 @@
 namespace quorate {
 
 // The level of this build. feature_level.cc maps commands to levels.
-inline constexpr uint32_t kFeatureLevelKnown = 24;
+inline constexpr uint32_t kFeatureLevelKnown = 25;
 // The level assumed for builds that announce none.
 inline constexpr uint32_t kFeatureLevelBase = 4;
 // From this level, applying a drain fails if the other nodes lack the disk space. The command
@@ -62,6 +62,8 @@ inline constexpr uint32_t kRedisFrom = 23;
 inline constexpr uint32_t kCachesFrom = 23;
 // This level adds a keyspace's regions, read replicas, and `local` and `each` quorums.
 inline constexpr uint32_t kRegionsFrom = 24;
+// From this level, deduplication tables are trimmed to fit into the memory of each node.
+inline constexpr uint32_t kTrimsFrom = 25;
 
 // Returns the lowest level that can apply the command.
 [[nodiscard]] uint32_t FeatureLevelOf(const internal::v1::Command& command);

@@ -17,8 +17,8 @@
 
 namespace quorate {
 
-// A replica's metrics, up to about a second old. The apply loop writes request_rows, deletions and
-// due_at; the group's worker writes the rest.
+// A replica's metrics, up to about a second old. The apply loop writes those from request_rows on,
+// and the group's worker the rest.
 struct GroupStats {
   std::atomic<kv::v1::ReplicaRole> role{kv::v1::REPLICA_ROLE_UNSPECIFIED};
   std::atomic<bool> quarantined{false};
@@ -32,6 +32,9 @@ struct GroupStats {
   std::atomic<uint64_t> open_writes{0};
   std::atomic<uint64_t> open_reads{0};
   std::atomic<uint64_t> request_rows{0};
+  std::atomic<uint64_t> request_memory_bytes{0};
+  std::atomic<uint64_t> oldest_request_us{0};
+  std::atomic<uint64_t> newest_request_us{0};
   std::atomic<uint64_t> deletions{0};
   std::atomic<MonotonicTime> due_at{MonotonicTime::max()};
 };

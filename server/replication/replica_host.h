@@ -90,6 +90,8 @@ class ReplicaHost {
     size_t request_rows_max = 32768;
     size_t request_answer_bytes_max = size_t{16} << 20;
     Duration request_age_max = std::chrono::minutes(10);
+    // The memory for all those tables on this node. A DeduplicationTrimmer keeps them within it.
+    size_t request_memory_bytes = size_t{128} << 20;
     // The combined rate of all snapshots that this node sends. It must not be 0.
     uint64_t snapshot_bytes_per_second = uint64_t{64} << 20;
     // The limit on concurrent snapshots in each direction. It must not be 0.

@@ -29,6 +29,11 @@ struct ReplicaStats {
   uint64_t open_writes = 0;
   uint64_t open_reads = 0;
   uint64_t request_rows = 0;
+  uint64_t request_memory_bytes = 0;  // an estimate of what those rows take
+  // The group times of the first and the last of them, and GroupSlot::time_zero.
+  uint64_t oldest_request_us = 0;
+  uint64_t newest_request_us = 0;
+  raft::MonotonicTime time_zero{};
   uint64_t applied_index = 0;
   uint64_t deletions = 0;  // from ReplicaMeta
   bool quiet = false;

@@ -147,6 +147,11 @@ uint64_t ApplyBatch::PutRequestRow(ReplicaId replica, const internal::v1::Reques
 
 void ApplyBatch::DeleteRequestRecord(ReplicaId replica, uint64_t record) {
   deleted_records_.push_back(DedupKey(replica, record));
+  // Later rows must begin a new record, or they would be deleted with this one.
+  if (const auto open = open_records_.find(replica);
+      open != open_records_.end() && open->second.number == record) {
+    open_records_.erase(open);
+  }
 }
 
 void ApplyBatch::CloseRecord(ReplicaId replica, const OpenRecord& record) {

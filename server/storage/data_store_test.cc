@@ -123,6 +123,19 @@ TEST_F(DataStoreTest, BatchAppliesValuesMetaAndRowsTogether) {
   EXPECT_TRUE(batch.IsEmpty());
 }
 
+TEST_F(DataStoreTest, ARequestRowOutlivesARecordThatItsBatchHasDeleted) {
+  ApplyBatch batch;
+  internal::v1::RequestRow row;
+  row.set_index(12);
+  batch.DeleteRequestRecord(kReplica, batch.PutRequestRow(kReplica, row));
+  row.set_index(14);
+  batch.PutRequestRow(kReplica, row);
+  ASSERT_TRUE(store_->Apply(batch).ok());
+  const auto rows = store_->LoadRequestRows(kReplica).value();
+  ASSERT_EQ(rows.size(), 1u);
+  EXPECT_EQ(rows[0].row.index(), 14u);
+}
+
 TEST_F(DataStoreTest, RequestRowsOfABatchShareARecord) {
   const auto put = [&](const std::vector<uint64_t>& indexes, size_t answer_bytes = 0) {
     ApplyBatch batch;

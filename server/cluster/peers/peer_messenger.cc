@@ -92,6 +92,8 @@ EnvelopeReceiver* ReceiverOf(const Envelope& envelope, const PeerMessenger::Rece
       return receivers.notes;
     case Envelope::kRedisWakeup:
       return receivers.wakeups;
+    case Envelope::kTrimRequest:
+      return receivers.trims;
     default:
       return receivers.control;
   }

@@ -75,6 +75,8 @@ class PeerMessenger : public ReplicaTransport {
     EnvelopeReceiver* notes = nullptr;
     // RedisWakeup.
     EnvelopeReceiver* wakeups = nullptr;
+    // TrimRequest.
+    EnvelopeReceiver* trims = nullptr;
   };
 
   // The arguments must outlive this object. Every envelope carries the last durable batch of `log`,

@@ -537,7 +537,7 @@ void Applier::Notify(ApplyWork& work, Notices* notices) {
                std::chrono::microseconds(due_us + ExpiryLagUsOf(work.replica->meta()));
     }
     slot->stats.due_at.store(due_at.value_or(MonotonicTime::max()), std::memory_order_relaxed);
-    slot->stats.request_rows.store(work.replica->deduplication_rows(), std::memory_order_relaxed);
+    PublishRequests(work.replica->deduplication(), &slot->stats);
     slot->stats.deletions.store(work.replica->meta().deletions(), std::memory_order_relaxed);
   }
   const auto waiting = waiting_.find(work.replica->replica());

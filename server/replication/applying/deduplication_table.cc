@@ -88,6 +88,7 @@ void DeduplicationTable::InsertOne(const RequestRow& from, uint64_t record, uint
       answer.response().size() > row.version.size()) {
     row.whole = std::make_unique<AppliedResult>(answer);
     bytes_ += AnswerBytes(answer);
+    messages_ += 1 + answer.steps_size();
   } else {
     row.response_bytes =
         static_cast<uint8_t>(answer.response().copy(row.version.data(), row.version.size()));
@@ -162,10 +163,22 @@ void DeduplicationTable::EvictOldest() {
   }
   if (oldest.whole) {
     bytes_ -= AnswerBytes(*oldest.whole);
+    messages_ -= 1 + oldest.whole->steps_size();
   }
   number_of_.erase(oldest.key);
   rows_.pop_front();
   ++first_number_;
+}
+
+void DeduplicationTable::EvictOldestEntry(std::vector<uint64_t>* emptied) {
+  const uint64_t index = rows_.front().index;
+  const uint64_t holder = rows_.front().record;
+  while (!rows_.empty() && rows_.front().index == index) {
+    EvictOldest();
+  }
+  if (rows_.empty() || rows_.front().record != holder) {
+    emptied->push_back(holder);
+  }
 }
 
 std::vector<uint64_t> DeduplicationTable::Remember(const RequestRow& row, uint64_t record) {
@@ -176,17 +189,27 @@ std::vector<uint64_t> DeduplicationTable::Remember(const RequestRow& row, uint64
        !rows_.empty() && rows_.front().index != row.index() &&
        (IsOverfull() || (entries < kEvictionsByAgeMax && IsTooOld(row.applied_at_age_us())));
        ++entries) {
-    // The store has one row for the entry: all its ids go together.
-    const uint64_t index = rows_.front().index;
-    const uint64_t holder = rows_.front().record;
-    while (!rows_.empty() && rows_.front().index == index) {
-      EvictOldest();
-    }
-    if (rows_.empty() || rows_.front().record != holder) {
-      emptied.push_back(holder);
-    }
+    EvictOldestEntry(&emptied);
   }
   return emptied;
+}
+
+std::vector<uint64_t> DeduplicationTable::Trim(uint64_t before_us) {
+  std::vector<uint64_t> emptied;
+  while (!rows_.empty() && oldest_us() < before_us) {
+    EvictOldestEntry(&emptied);
+  }
+  // The map never shrinks by itself.
+  if (number_of_.capacity() > 3 * number_of_.size()) {
+    number_of_ = {number_of_.begin(), number_of_.end()};
+  }
+  return emptied;
+}
+
+size_t DeduplicationTable::MemoryBytes() const {
+  // A row has two slots of the map on average.
+  constexpr size_t kRowBytes = sizeof(Row) + (2 * sizeof(decltype(number_of_)::value_type));
+  return (rows_.size() * kRowBytes) + (messages_ * sizeof(AppliedResult)) + bytes_;
 }
 
 }  // namespace quorate

@@ -71,6 +71,15 @@ class DeduplicationTable {
     return Remember(row, row.index());
   }
   std::vector<uint64_t> Remember(const internal::v1::RequestRow& row, uint64_t record);
+  // Evicts the entries from before this group time, even the newest. Returns as Remember does.
+  std::vector<uint64_t> Trim(uint64_t before_us);
+  // These return the group times of the first and the last row, or 0 if the table is empty.
+  [[nodiscard]] uint64_t oldest_us() const {
+    return rows_.empty() ? 0 : rows_.front().applied_at_age_us;
+  }
+  [[nodiscard]] uint64_t newest_us() const {
+    return rows_.empty() ? 0 : rows_.back().applied_at_age_us;
+  }
   // Returns the log index of the oldest row, or 0 if the table is empty.
   [[nodiscard]] uint64_t oldest_index() const { return rows_.empty() ? 0 : rows_.front().index; }
 
@@ -96,6 +105,8 @@ class DeduplicationTable {
   // These return the amounts that `rows_max` and `bytes_max` limit.
   [[nodiscard]] size_t size() const { return rows_.size(); }
   [[nodiscard]] size_t bytes() const { return bytes_; }
+  // Returns an estimate, which need not be equal on all replicas.
+  [[nodiscard]] size_t MemoryBytes() const;
 
  private:
   // Identifies a write. The request id's cluster time is not part of the identity.
@@ -142,6 +153,8 @@ class DeduplicationTable {
   // Returns whether the oldest row exceeds `age_max` at group time `age_us`.
   [[nodiscard]] bool IsTooOld(uint64_t age_us) const;
   void EvictOldest();
+  // The store has one row for an entry, so all its ids go together.
+  void EvictOldestEntry(std::vector<uint64_t>* emptied);
 
   Bounds bounds_;
   EvictedTimes evicted_;
@@ -149,6 +162,7 @@ class DeduplicationTable {
   // The rows in log order. A row's position is `number - first_number_`.
   std::deque<Row> rows_;
   size_t bytes_ = 0;
+  size_t messages_ = 0;  // the `whole` answers and their steps
   uint64_t first_number_ = 0;
   absl::flat_hash_map<Key, uint64_t> number_of_;
 };

@@ -61,6 +61,23 @@ internal::v1::RequestRow StepsRow(const std::vector<uint64_t>& sequences, uint64
   return row;
 }
 
+TEST(RequestMemoryTest, TrimEvictsWholeEntriesAndCanEmptyTheTable) {
+  DeduplicationTable table(Rows(10), {});
+  table.Remember(StepsRow({1, 2}, 100, 5));
+  internal::v1::RequestRow later = RowOf(Id('b', 1, 200), AnswerWithValue(900), 6);
+  later.set_applied_at_age_us(50);
+  table.Remember(later);
+  EXPECT_THAT(table.Trim(0), IsEmpty());
+  EXPECT_THAT(table.Trim(50), ElementsAre(5));
+  EXPECT_EQ(table.Find(Id('a', 2, 100)).verdict, Verdict::kExpired);
+  EXPECT_EQ(table.Find(Id('b', 1, 200)).verdict, Verdict::kRepeat);
+  EXPECT_GT(table.MemoryBytes(), 1000u);
+  EXPECT_THAT(table.Trim(51), ElementsAre(6));
+  EXPECT_EQ(table.Find(Id('b', 1, 200)).verdict, Verdict::kExpired);
+  EXPECT_EQ(table.Find(Id('b', 2, 201)).verdict, Verdict::kNew);
+  EXPECT_EQ(table.MemoryBytes(), 0u);
+}
+
 TEST(RequestMemoryTest, EachWriteOfABatchIsRememberedByItsOwnSequence) {
   DeduplicationTable memory(Rows(10), {});
   memory.Remember(StepsRow({3, 5}, 50, 1));

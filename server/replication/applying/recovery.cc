@@ -200,6 +200,13 @@ void PublishTransactions(HostContext& context, ReplicaState& state) {
   context.transactions.Publish(state.group(), state.transactions().records());
 }
 
+void PublishRequests(const DeduplicationTable& table, GroupStats* stats) {
+  stats->request_rows.store(table.size(), std::memory_order_relaxed);
+  stats->request_memory_bytes.store(table.MemoryBytes(), std::memory_order_relaxed);
+  stats->oldest_request_us.store(table.oldest_us(), std::memory_order_relaxed);
+  stats->newest_request_us.store(table.newest_us(), std::memory_order_relaxed);
+}
+
 absl::Status ReloadState(HostContext& context, ReplicaState* state) {
   ASSIGN_OR_RETURN(auto meta, LoadMeta(context, state->replica()));
   if (!meta.has_value()) {
@@ -235,7 +242,9 @@ absl::StatusOr<RecoveredReplica> RecoverReplica(HostContext& context, const Repl
   RETURN_IF_ERROR(RestoreCluster(context, spec.group, spec.self));
   RETURN_IF_ERROR(LoadTransactions(context, state.get()));
   context.SawStamp(state->meta().last_stamp());
-  context.directory.FindOrMake(spec.group)->applied.Publish(state->Position());
+  GroupSlot* const slot = context.directory.FindOrMake(spec.group);
+  slot->applied.Publish(state->Position());
+  PublishRequests(state->deduplication(), &slot->stats);
   return RecoveredReplica{.log = *std::move(log), .state = std::move(state)};
 }
 

@@ -35,6 +35,8 @@ struct RecoveredReplica {
 
 // Shows other threads the replica's unfinished transactions. The store must have them already.
 void PublishTransactions(HostContext& context, ReplicaState& state);
+// Shows other threads the size and the age of a deduplication table.
+void PublishRequests(const DeduplicationTable& table, GroupStats* stats);
 
 }  // namespace quorate
 

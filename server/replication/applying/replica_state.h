@@ -143,7 +143,7 @@ class ReplicaState {
   [[nodiscard]] bool IsClosed() const { return IsFenced() || IsUnopened(); }
   // Returns whether the last ExpireCommand left rows that were due.
   [[nodiscard]] bool due_left() const { return due_left_; }
-  [[nodiscard]] size_t deduplication_rows() const { return deduplication_.size(); }
+  [[nodiscard]] const DeduplicationTable& deduplication() const { return deduplication_; }
   // If not empty, the reason why nothing more may be applied or read.
   [[nodiscard]] const std::string& fault() const { return fault_; }
   // Returns whether the fault is local damage, rather than an entry that cannot be applied.
@@ -201,6 +201,7 @@ class ReplicaState {
   void Advance(const raft::Entry& entry);
   // Adds the answers of the entry at `index` to the deduplication table and the batch.
   void Remember(internal::v1::RequestRow row, uint64_t index, ApplyBatch* batch);
+  void TrimRequests(uint64_t before_us, ApplyBatch* batch);
 
   const uint32_t feature_level_;
   const GroupId group_;

@@ -18,7 +18,7 @@ absl::StatusOr<ReplicaState::Outcome> ReplicaState::ApplyWhileClosed(const Comma
                                                                      uint64_t index,
                                                                      const ReplicaData& data) {
   // These change no key, since a closed replica has no intents. It may have commit records.
-  if (command.has_check() || command.has_fence() ||
+  if (command.has_check() || command.has_trim() || command.has_fence() ||
       command.transaction().kind() > internal::v1::TransactionCommand::KIND_COMMIT) {
     const uint64_t stamp = meta_.last_stamp();
     auto outcome = ApplyBody(command, index, data, /*cluster=*/nullptr);

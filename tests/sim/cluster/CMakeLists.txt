@@ -32,7 +32,8 @@ quorate_test(sim_backup_test
 
 quorate_test(sim_repartition_test
   LABELS sim-fast
-  SOURCES features_meet_test.cc half_alive_test.cc repartition_faults_test.cc repartition_test.cc ${QUORATE_SIM_MAIN}
+  SOURCES features_meet_test.cc half_alive_test.cc repartition_faults_test.cc repartition_test.cc
+          request_memory_test.cc ${QUORATE_SIM_MAIN}
   DEPENDS quorate_kvctl quorate_sim_run)
 
 quorate_test(sim_pressure_test

@@ -150,6 +150,7 @@ class Runner {
     }
     if (knobs.request_rows_max > 0) {
       replication.request_rows_max = knobs.request_rows_max;
+      replication.request_memory_bytes = knobs.request_rows_max * 1024;  // for about six tables
     }
     cluster_.SetWriteBuffer(knobs.write_buffer_bytes);
     cluster_.SetCache(knobs.cache_bytes);
@@ -513,6 +514,7 @@ class Runner {
         {"transactions_recovered", cluster_.Sum("quorate_transactions_recovered_total")},
         {"keys_repaired", cluster_.Sum("quorate_repair_keys_total")},
         {"replicas_compared", cluster_.Sum("quorate_data_checks_total")},
+        {"request_ids_trimmed", cluster_.Sum("quorate_request_memory_trims_total")},
         {"requests_passed", cluster_.Sum("quorate_requests_passed_total")},
         {"passed_unanswered", cluster_.Sum("quorate_requests_passed_unanswered_total")},
         {"hints_brought", cluster_.Sum("quorate_hints_brought_total")},

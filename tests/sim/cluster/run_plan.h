@@ -86,7 +86,7 @@ struct Knobs {
   uint64_t round_trip_ms = 0;
   // The nodes' zones name those regions, and faults and the disaster may hit a whole one.
   uint64_t regions = 0;
-  // Request ids that a partition remembers; 0: as nodes do by default.
+  // Request ids that a partition remembers; a node has memory for a few such. 0: the defaults.
   uint64_t request_rows_max = 0;
   // Writes over 80 bytes are logged in chunks of this size; 0: as nodes do by default.
   uint64_t chunk_bytes = 0;
