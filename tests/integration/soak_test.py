@@ -92,7 +92,8 @@ class ChecksTest(unittest.TestCase):
     def test_only_an_earlier_backup_may_lack_keyspaces(self):
         whole, incomplete = {"ok": True, "faults": []}, {"ok": False, "faults": []}
         self.assertTrue(backup_follower.is_sound([incomplete, whole]))
-        for backups in ([whole, incomplete], [{"ok": False, "faults": ["a"]}, whole], [{"ok": None, "faults": []}, whole]):
+        damaged, unchecked = {"ok": False, "faults": ["a"]}, {"ok": None, "faults": []}
+        for backups in ([whole, incomplete], [damaged, whole], [unchecked, whole]):
             self.assertFalse(backup_follower.is_sound(backups), backups)
 
     def test_steady_growth_is_noticed_but_not_a_warm_up_or_a_peak(self):

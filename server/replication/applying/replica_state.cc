@@ -335,8 +335,7 @@ absl::StatusOr<ReplicaState::Outcome> ReplicaState::ApplyBody(const Command& com
     case Command::kEvict:
       return conclude(KeyWrites(data).Evict(command.evict()));
     case Command::kTrim:
-      TrimRequests(command.trim().before_us(), data.batch);
-      break;
+      return conclude(ApplyTrim(command.trim().before_us(), data.batch));
     case Command::kMerge:
     case Command::kMerges:
     case Command::kFence:
@@ -496,13 +495,14 @@ void ReplicaState::Remember(internal::v1::RequestRow row, uint64_t index, ApplyB
   }
 }
 
-void ReplicaState::TrimRequests(uint64_t before_us, ApplyBatch* batch) {
+AppliedResult ReplicaState::ApplyTrim(uint64_t before_us, ApplyBatch* batch) {
   deduplication_.Retire(StampToMicros(meta_.last_stamp()));
   for (const uint64_t emptied : deduplication_.Trim(before_us)) {
     batch->DeleteRequestRecord(replica_, emptied);
   }
   // MetaToStore would miss a table that was empty before this batch and is empty again.
   deduplication_.forgotten().Store(&meta_);
+  return {};
 }
 
 const internal::v1::ReplicaMeta& ReplicaState::MetaToStore() {

@@ -201,7 +201,7 @@ class ReplicaState {
   void Advance(const raft::Entry& entry);
   // Adds the answers of the entry at `index` to the deduplication table and the batch.
   void Remember(internal::v1::RequestRow row, uint64_t index, ApplyBatch* batch);
-  void TrimRequests(uint64_t before_us, ApplyBatch* batch);
+  internal::v1::AppliedResult ApplyTrim(uint64_t before_us, ApplyBatch* batch);
 
   const uint32_t feature_level_;
   const GroupId group_;

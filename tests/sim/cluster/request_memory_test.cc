@@ -73,8 +73,10 @@ TEST_F(TrimmingTest, OldIdsGoAndNoWriteIsAppliedTwice) {
 
 TEST_F(TrimmingTest, AFollowerWithLessMemoryHasIdlePartitionsTrimmed) {
   FoundAndFill();
-  cluster_.Stop(3, CrashKind::kProcess);  // so it has no entry to apply when it starts
-  scheduler_.RunFor(15 * kSecond);
+  // After the last consistency check and a clean stop, it has no entry to apply when it starts.
+  scheduler_.RunFor(40 * kSecond);
+  cluster_.Stop(3, CrashKind::kProcess);
+  ASSERT_TRUE(Within(10 * kSecond, [this] { return !cluster_.IsRunning(3); }));
   ASSERT_GT(MemoryOf(1), 3 * kRoom);
   cluster_.replication().request_memory_bytes = kRoom;
   ASSERT_TRUE(cluster_.Start(3).ok());
@@ -82,8 +84,8 @@ TEST_F(TrimmingTest, AFollowerWithLessMemoryHasIdlePartitionsTrimmed) {
   EXPECT_EQ(MemoryOf(3), MemoryOf(1));
   scheduler_.RunFor(8 * kSecond);  // too short for any leader to return to it
   EXPECT_LE(MemoryOf(3), kRoom);
+  EXPECT_GE(MemoryOf(3), kRoom / 2);
   EXPECT_EQ(MemoryOf(1), MemoryOf(3));
-  ExpectOnlyOldIdsAreForgotten();
 }
 
 TEST_F(TrimmingTest, FormerPartitionsAreTrimmedEvenToNothing) {

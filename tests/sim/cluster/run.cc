@@ -449,6 +449,7 @@ class Runner {
 
   void CountWork() {
     std::map<std::string, uint64_t>& counts = report_.counts;
+    counts["request_ids_trimmed"] = cluster_.Sum("quorate_request_memory_trims_total");
     for (const auto& [name, workload] : workloads_) {
       if (workload == nullptr) {
         continue;
@@ -514,7 +515,6 @@ class Runner {
         {"transactions_recovered", cluster_.Sum("quorate_transactions_recovered_total")},
         {"keys_repaired", cluster_.Sum("quorate_repair_keys_total")},
         {"replicas_compared", cluster_.Sum("quorate_data_checks_total")},
-        {"request_ids_trimmed", cluster_.Sum("quorate_request_memory_trims_total")},
         {"requests_passed", cluster_.Sum("quorate_requests_passed_total")},
         {"passed_unanswered", cluster_.Sum("quorate_requests_passed_unanswered_total")},
         {"hints_brought", cluster_.Sum("quorate_hints_brought_total")},
