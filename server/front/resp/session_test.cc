@@ -387,16 +387,17 @@ TEST_F(SessionTest, NativeWriteStaysUnknownIfItsRetriesAreRefused) {
 TEST_F(SessionTest, NativeWriteRenewsAnExpiredIdUnlessItMayBeApplied) {
   const absl::Status expired =
       MakeError(kv::v1::REASON_REQUEST_ID_EXPIRED, kv::v1::OUTCOME_UNKNOWN, "old");
-  LoseFirstPut(expired);
-  EXPECT_EQ(Words("auth raft x\nset a 1\n"), "+OK -UNKNOWN");
-  EXPECT_EQ(std::exchange(puts, {}).size(), 2U);
   service.put = [&](const auto&, const auto& request, auto reply) {
     puts.push_back(request);
     puts.size() == 1 ? reply(expired) : reply(kv::v1::PutResponse());
   };
-  EXPECT_EQ(Words("set a 1\n"), "+OK");
+  EXPECT_EQ(Words("auth raft x\nset a 1\n"), "+OK +OK");
   ASSERT_EQ(puts.size(), 2U);
   EXPECT_NE(puts[0].header().request_id().sequence(), puts[1].header().request_id().sequence());
+  puts.clear();
+  LoseFirstPut(expired);
+  EXPECT_EQ(Words("set a 1\n"), "-UNKNOWN");
+  EXPECT_EQ(puts.size(), 2U);
 }
 
 TEST_F(SessionTest, UnknownQuorumWriteIsNeverRepeated) {
