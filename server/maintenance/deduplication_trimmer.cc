@@ -63,7 +63,9 @@ std::map<NodeId, internal::v1::TrimRequest> PlanTrims(const std::vector<ReplicaS
   const uint64_t extra = std::min<uint64_t>(bytes_max / 8, kExtraTrimBytesMax);
   const MonotonicTime cutoff = CutoffFor(replicas, total - bytes_max + extra, now - kIdsKeptFor);
   for (const ReplicaStats& replica : replicas) {
-    const uint64_t before_us = GroupTimeAt(replica, cutoff);
+    // A replica that lags may take the group time for later than the leader does.
+    const uint64_t before_us =
+        std::min(GroupTimeAt(replica, cutoff), replica.newest_request_us + 1);
     if (!replica.leader_node.IsZero() && HasIdsBefore(replica, before_us)) {
       internal::v1::TrimRequest::Group& group = *requests[replica.leader_node].add_groups();
       group.set_group_id(replica.group.value());

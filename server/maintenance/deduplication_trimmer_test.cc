@@ -65,6 +65,10 @@ TEST(PlanTrimsTest, TheLastSecondsStayEvenIfTheyDoNotFit) {
   EXPECT_THAT(TrimsOf({{5000, 990, 1000}, {5000, 996, 1000}}, 800), ElementsAre(Trim(1, 1, 995)));
 }
 
+TEST(PlanTrimsTest, AReplicaAsksOnlyForIdsThatItHolds) {
+  EXPECT_THAT(TrimsOf({{5000, 100, 200}, {5000, 996, 1000}}, 800), ElementsAre(Trim(1, 1, 200)));
+}
+
 TEST(PlanTrimsTest, ATableWithoutALeaderDoesNotEmptyTheOthers) {
   EXPECT_THAT(TrimsOf({{700, 900, 1000}, {400, 100, 200, /*leader=*/0}}, 800), IsEmpty());
 }

@@ -179,6 +179,10 @@ void DeduplicationTable::EvictOldestEntry(std::vector<uint64_t>* emptied) {
   if (rows_.empty() || rows_.front().record != holder) {
     emptied->push_back(holder);
   }
+  // The map never shrinks by itself.
+  if (number_of_.capacity() > 4 * number_of_.size()) {
+    number_of_ = {number_of_.begin(), number_of_.end()};
+  }
 }
 
 std::vector<uint64_t> DeduplicationTable::Remember(const RequestRow& row, uint64_t record) {
@@ -199,17 +203,15 @@ std::vector<uint64_t> DeduplicationTable::Trim(uint64_t before_us) {
   while (!rows_.empty() && oldest_us() < before_us) {
     EvictOldestEntry(&emptied);
   }
-  // The map never shrinks by itself.
-  if (number_of_.capacity() > 3 * number_of_.size()) {
-    number_of_ = {number_of_.begin(), number_of_.end()};
-  }
   return emptied;
 }
 
 size_t DeduplicationTable::MemoryBytes() const {
-  // A row has two slots of the map on average.
-  constexpr size_t kRowBytes = sizeof(Row) + (2 * sizeof(decltype(number_of_)::value_type));
-  return (rows_.size() * kRowBytes) + (messages_ * sizeof(AppliedResult)) + bytes_;
+  // The map's capacity depends on addresses, and a simulation must not. So it counts only if it is
+  // far too large.
+  const size_t slots = std::max(2 * rows_.size(), number_of_.capacity() / 2);
+  return (rows_.size() * sizeof(Row)) + (slots * sizeof(decltype(number_of_)::value_type)) +
+         (messages_ * sizeof(AppliedResult)) + bytes_;
 }
 
 }  // namespace quorate

@@ -61,6 +61,17 @@ internal::v1::RequestRow StepsRow(const std::vector<uint64_t>& sequences, uint64
   return row;
 }
 
+TEST(RequestMemoryTest, IdsThatAgeOutGiveTheirMemoryBack) {
+  DeduplicationTable table({.rows_max = 5000, .age_max = std::chrono::microseconds(1)}, {});
+  for (uint64_t index = 1; index <= 4400; ++index) {
+    internal::v1::RequestRow row = RowOf(Id('a', index, index), Answer('v'), index);
+    row.set_applied_at_age_us(index <= 4000 ? 0 : index);
+    table.Remember(row);
+  }
+  EXPECT_EQ(table.size(), 2u);
+  EXPECT_LT(table.MemoryBytes(), 1000u);
+}
+
 TEST(RequestMemoryTest, TrimEvictsWholeEntriesAndCanEmptyTheTable) {
   DeduplicationTable table(Rows(10), {});
   table.Remember(StepsRow({1, 2}, 100, 5));

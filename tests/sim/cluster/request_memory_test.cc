@@ -81,11 +81,11 @@ TEST_F(TrimmingTest, AFollowerWithLessMemoryHasIdlePartitionsTrimmed) {
   cluster_.replication().request_memory_bytes = kRoom;
   ASSERT_TRUE(cluster_.Start(3).ok());
   scheduler_.RunFor(std::chrono::milliseconds(900));
-  EXPECT_EQ(MemoryOf(3), MemoryOf(1));
+  EXPECT_GT(MemoryOf(3), 3 * kRoom);
   scheduler_.RunFor(8 * kSecond);  // too short for any leader to return to it
   EXPECT_LE(MemoryOf(3), kRoom);
   EXPECT_GE(MemoryOf(3), kRoom / 2);
-  EXPECT_EQ(MemoryOf(1), MemoryOf(3));
+  EXPECT_LT(MemoryOf(1), 2 * kRoom);
 }
 
 TEST_F(TrimmingTest, FormerPartitionsAreTrimmedEvenToNothing) {
