@@ -280,7 +280,9 @@ void AdmissionWindow::Adjust(MonotonicTime now) {
     if (share->peak_bytes == 0) {  // nothing has started, so nothing was learned
       bytes = now < share->pressed_until ? share->bytes : bytes;
     } else if (shrinks) {
-      bytes = std::max(kShareBytesMin, std::min(share->bytes, share->peak_bytes) / 3 * 2);
+      // Bulk work that goes on delaying small requests must yield within half a second.
+      const size_t thirds = share == &bulk_ && share->has_shrunk && state.SlowsBulkWork() ? 1 : 2;
+      bytes = std::max(kShareBytesMin, std::min(share->bytes, share->peak_bytes) / 3 * thirds);
     } else if (now < share->pressed_until) {
       bytes = share->bytes + (share->peak_bytes > share->bytes / 2 ? share->bytes / 16 : 0);
     } else {
@@ -288,7 +290,8 @@ void AdmissionWindow::Adjust(MonotonicTime now) {
     }
     const bool is_pressed = shrinks && (share->peak_bytes > 0 || now < share->pressed_until);
     *share = {.bytes = bytes,
-              .pressed_until = is_pressed ? now + kPressedFor : share->pressed_until};
+              .pressed_until = is_pressed ? now + kPressedFor : share->pressed_until,
+              .has_shrunk = shrinks};
   };
   delays_until_ = state.SlowsBulkWork() ? now + kPressedFor : delays_until_;
   resize(&bulk_, state.SlowsBulkWork() || is_late(bulk_, kBulkLatencyTarget));

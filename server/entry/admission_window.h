@@ -108,6 +108,7 @@ class AdmissionWindow {
   struct Share {
     size_t bytes = 0;
     MonotonicTime pressed_until{};  // it has shrunk lately, so requests may be refused
+    bool has_shrunk = false;        // at the last adjustment
     // These describe the current interval.
     size_t peak_bytes = 0;  // of any one account
     Duration latency_sum{0};

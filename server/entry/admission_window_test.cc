@@ -119,6 +119,16 @@ TEST_F(AdmissionWindowTest, BulkWorkYieldsBeforeSmallRequestsDo) {
   EXPECT_LE(done, 20);
 }
 
+TEST_F(AdmissionWindowTest, BulkWorkYieldsQuicklyWhenSmallRequestsBegin) {
+  Sender bulk{.request = {.keyspace = "import", .kind = Kind::kBulk, .cost = 128 << 10}};
+  for (int step = 0; step < 12; ++step) {
+    Finish(&bulk);
+    Send(&bulk, 32);
+    Flood(1, std::chrono::milliseconds(15));
+  }
+  EXPECT_EQ(bulk.inflight.size(), 1);
+}
+
 TEST_F(AdmissionWindowTest, ALaterPageOfAScanIsNeverRefused) {
   Flood(40, kStep);
   Sender scan{.request = {.keyspace = "flood", .cost = kCost, .continues = true}};
