@@ -119,8 +119,8 @@ struct Version {
   friend auto operator<=>(const Version&, const Version&) = default;
 };
 
-// Identifies a write so that it can be retried safely. Servers remember it for about ten minutes,
-// and answer a retry with the original response.
+// Identifies a write so that it can be retried safely. Servers answer a retry with the original
+// response for up to ten minutes, or less in a busy cluster. Later its outcome is unknown.
 struct RequestId {
   std::array<uint8_t, 16> client_id{};
   uint64_t sequence = 0;

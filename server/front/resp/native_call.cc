@@ -142,7 +142,9 @@ void NativeCall::OnError(Step* step, const absl::Status& error) {
   // No attempt was applied, so a new id is safe.
   if (detail.reason() == kv::v1::REASON_REQUEST_ID_EXPIRED && !step->unknown) {
     step->id = parts_.port->NewRequestId();
-    OnError(step, RefusalToRetry(kv::v1::REASON_QUEUE_FULL, 1, "the request id was too old"));
+    if (error_.ok()) {
+      error_ = RefusalToRetry(kv::v1::REASON_QUEUE_FULL, 1, "the request id was too old");
+    }
     return;
   }
   switch (detail.reason()) {

@@ -152,8 +152,7 @@ internal::v1::CarriedRequests DeduplicationTable::Newest(size_t bytes_max, uint6
 
 bool DeduplicationTable::IsTooOld(uint64_t age_us) const {
   const auto age_max_us = static_cast<uint64_t>(bounds_.age_max.count());
-  const uint64_t then_us = rows_.front().applied_at_age_us;
-  return age_max_us > 0 && age_us > then_us && age_us - then_us > age_max_us;
+  return age_max_us > 0 && age_us > oldest_us() && age_us - oldest_us() > age_max_us;
 }
 
 void DeduplicationTable::EvictOldest() {
@@ -207,11 +206,10 @@ std::vector<uint64_t> DeduplicationTable::Trim(uint64_t before_us) {
 }
 
 size_t DeduplicationTable::MemoryBytes() const {
-  // The map's capacity depends on addresses, and a simulation must not. So it counts only if it is
-  // far too large.
-  const size_t slots = std::max(2 * rows_.size(), number_of_.capacity() / 2);
-  return (rows_.size() * sizeof(Row)) + (slots * sizeof(decltype(number_of_)::value_type)) +
-         (messages_ * sizeof(AppliedResult)) + bytes_;
+  // The map's capacity depends on addresses, and a simulation must not. So this assumes that the
+  // map is half full.
+  constexpr size_t kRowBytes = sizeof(Row) + (2 * sizeof(decltype(number_of_)::value_type));
+  return (rows_.size() * kRowBytes) + (messages_ * sizeof(AppliedResult)) + bytes_;
 }
 
 }  // namespace quorate

@@ -105,8 +105,9 @@ class DeduplicationTable {
   // These return the amounts that `rows_max` and `bytes_max` limit.
   [[nodiscard]] size_t size() const { return rows_.size(); }
   [[nodiscard]] size_t bytes() const { return bytes_; }
-  // Returns an estimate, which need not be equal on all replicas.
+  // Returns an estimate.
   [[nodiscard]] size_t MemoryBytes() const;
+  [[nodiscard]] size_t capacity() const { return number_of_.capacity(); }
 
  private:
   // Identifies a write. The request id's cluster time is not part of the identity.

@@ -69,7 +69,7 @@ TEST(RequestMemoryTest, IdsThatAgeOutGiveTheirMemoryBack) {
     table.Remember(row);
   }
   EXPECT_EQ(table.size(), 2u);
-  EXPECT_LT(table.MemoryBytes(), 1000u);
+  EXPECT_LT(table.capacity(), 16u);
 }
 
 TEST(RequestMemoryTest, TrimEvictsWholeEntriesAndCanEmptyTheTable) {

@@ -85,7 +85,7 @@ TEST_F(TrimmingTest, AFollowerWithLessMemoryHasIdlePartitionsTrimmed) {
   scheduler_.RunFor(8 * kSecond);  // too short for any leader to return to it
   EXPECT_LE(MemoryOf(3), kRoom);
   EXPECT_GE(MemoryOf(3), kRoom / 2);
-  EXPECT_LT(MemoryOf(1), 2 * kRoom);
+  EXPECT_EQ(MemoryOf(1), MemoryOf(3));
 }
 
 TEST_F(TrimmingTest, FormerPartitionsAreTrimmedEvenToNothing) {
