@@ -14,7 +14,6 @@ HEARD_MS = 3000
 # The cluster's state changes when a replica begins to be rebuilt, and when it is done. Of its own replicas,
 # which are small, kvctl shows nothing in between.
 SETTLED_S = 3
-# A look at all partitions must end before the next routine change of the state, such as that of a backup.
 KVCTLS_AT_ONCE = 8
 
 
@@ -79,15 +78,16 @@ def has_all(run):
     if not has_replaced_lost(run):
         return False
     status, listed = kvctl("status"), listed_partitions(run)
-    if not (status and listed):
+    if not (status and listed and is_whole(status, [], len(run.nodes))):
+        return False
+    # The look at all partitions comes after this, since a backup changes the state every few seconds.
+    time.sleep(SETTLED_S)
+    later = kvctl("status")
+    if later is None or later["epoch"] != status["epoch"]:
         return False
     with concurrent.futures.ThreadPoolExecutor(KVCTLS_AT_ONCE) as pool:
         partitions = list(pool.map(lambda each: kvctl("partition", "describe", each[0], str(each[1])), listed))
-    if None in partitions or not is_whole(status, partitions, len(run.nodes)):
-        return False
-    time.sleep(SETTLED_S)
-    later = kvctl("status")
-    return later is not None and later["epoch"] == status["epoch"]
+    return None not in partitions and is_whole(later, partitions, len(run.nodes))
 
 
 @contextlib.contextmanager
