@@ -188,6 +188,8 @@ NodeOptions ToNodeOptions(const KvdOptions& options, const NodeSize& size, Reque
   node.replication.snapshot_bytes_per_second = options.snapshot_bytes_per_second;
   node.replication.snapshots_max = options.snapshots_max;
   node.replication.request_memory_bytes = size.request_memory_bytes;
+  node.watches.feed_bytes_max = std::min(node.watches.feed_bytes_max, size.watch_bytes);
+  node.watches.event_bytes_max = std::min(node.watches.event_bytes_max, size.watch_bytes);
   node.scripts = redis::NewLuaRunner;
   node.entry = entry;
   node.requires_tls = options.tls == TlsMode::kRequire;
@@ -381,8 +383,11 @@ RequestEntryOptions Process::EntryOptions() {
     const auto view = node_->cluster_view();
     return view != nullptr && view->keyspace(name) != nullptr;
   };
-  options.return_memory = [background = runtime_.runtime().background] {
-    background->Post(ReturnFreeMemory);
+  options.return_memory = [this] {
+    runtime_.runtime().background->Post([this] {
+      node_->FreeMemory();
+      ReturnFreeMemory();
+    });
   };
   return options;
 }

@@ -481,6 +481,12 @@ void Node::HandOverLeadership(absl::AnyInvocable<void()> done) {
   parts_->host->HandOverLeadership(std::move(done));
 }
 
+void Node::FreeMemory() {
+  parts_->feed->FreeMemory();
+  parts_->redis->FreeMemory();
+  runtime_.workers[0]->Post([this] { parts_->hints->FreeMemory(); });
+}
+
 void Node::Stop() {
   Parts& parts = *parts_;
   if (!parts.started || parts.stopped) {

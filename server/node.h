@@ -137,6 +137,10 @@ class Node {
   // until the loops no longer use the node. Call it after Start; a second call does nothing.
   void Stop();
 
+  // Drops what the node only caches outside RocksDB. Nothing else shrinks these caches while writes
+  // are refused, so call it every few seconds while memory is short. Requires Start.
+  void FreeMemory();
+
   // The services exist from Start until the node is destroyed.
   [[nodiscard]] KeyValueService* key_value_service();
   [[nodiscard]] WatchService* watch_service();

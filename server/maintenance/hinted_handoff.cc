@@ -241,6 +241,12 @@ void HintedHandoff::Remember(const std::string& record, const std::string& versi
   }
 }
 
+void HintedHandoff::FreeMemory() {
+  if (acknowledged_.size() > kRememberedMax / 16) {
+    acknowledged_.clear();
+  }
+}
+
 void HintedHandoff::RecordOutcome(const kv::v1::ScanEntry& hint, uint64_t keyspace_id,
                                   bool obsolete) {
   if (!obsolete) {

@@ -49,6 +49,8 @@ class HintedHandoff {
 
   // Polls until the loop stops.
   void Start();
+  // Forgets which owners have which hints, if those are many. Some are then delivered again.
+  void FreeMemory();
 
   // The number of hints that the last complete pass left. Any thread.
   [[nodiscard]] uint64_t hints() const { return hints_.load(std::memory_order_relaxed); }

@@ -28,6 +28,7 @@ struct NodeSize {
   size_t write_buffer_bytes = 0;
   size_t request_memory_bytes = 0;  // for the deduplication tables
   size_t use_table_bytes = 0;       // for the use tables of cache keyspaces
+  size_t watch_bytes = 0;           // for recent changes, and again for queued events
 };
 
 // The threads are in proportion to their shares of a write's processor time. The cache and the
@@ -63,7 +64,8 @@ struct NodeSize {
           .log_cache_bytes = log_cache,
           .write_buffer_bytes = write_buffer,
           .request_memory_bytes = requests,
-          .use_table_bytes = uses};
+          .use_table_bytes = uses,
+          .watch_bytes = std::max(memory / 8, 32 * kMiB)};
 }
 
 }  // namespace quorate

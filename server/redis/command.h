@@ -88,6 +88,8 @@ class ScriptRunner {
  public:
   virtual ~ScriptRunner() = default;
   virtual void Run(const Call& call) = 0;
+  // Drops what is compiled, and all but a few texts that are not stored.
+  virtual void FreeMemory() {}
 };
 using ScriptRunnerFactory = std::function<std::unique_ptr<ScriptRunner>()>;
 

@@ -63,7 +63,7 @@ void ChangeFeed::Publish(std::vector<Update> updates) {
       }
     }
     if (bytes_ > bytes_max_) {
-      DropOldestOfAll();
+      DropBornBefore(published_ - bytes_max_ / 4 * 3);  // a quarter, since it scans all partitions
     }
     notify = !notified && !moved_.empty();
   }
@@ -112,12 +112,10 @@ void ChangeFeed::DropOldest(Partition* partition) {
   partition->rows.pop_front();
 }
 
-// Evicts by age, since the largest partition may just hold one row that nobody has seen yet. It
-// frees a quarter at once, because it scans all partitions.
-void ChangeFeed::DropOldestOfAll() {
-  const uint64_t from = published_ - bytes_max_ / 4 * 3;
+// Evicts by age, since the largest partition may just hold one row that nobody has seen yet.
+void ChangeFeed::DropBornBefore(uint64_t born) {
   for (auto& [group, partition] : partitions_) {
-    while (!partition.rows.empty() && partition.rows.front().born < from) {
+    while (!partition.rows.empty() && partition.rows.front().born < born) {
       DropOldest(&partition);
     }
   }
@@ -172,6 +170,11 @@ bool ChangeFeed::Read(GroupId group, uint32_t era, uint64_t after_stamp, uint64_
     after_stamp = rows.back()->stamp();
   }
   return true;
+}
+
+void ChangeFeed::FreeMemory() {
+  const MutexLock lock(&mutex_);
+  DropBornBefore(std::exchange(freed_at_, published_));
 }
 
 size_t ChangeFeed::bytes() const {

@@ -80,6 +80,8 @@ class ChangeFeed {
   [[nodiscard]] bool Read(GroupId group, uint32_t era, uint64_t after_stamp, uint64_t through_stamp,
                           const std::function<bool(const Row&)>& take) const;
 
+  // Drops the rows from before its last call. Watchers that keep up have had them.
+  void FreeMemory();
   [[nodiscard]] size_t bytes() const;
 
  private:
@@ -98,7 +100,7 @@ class ChangeFeed {
 
   void Add(Update update, Partition* partition) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void DropOldest(Partition* partition) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
-  void DropOldestOfAll() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void DropBornBefore(uint64_t born) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
   const size_t bytes_each_;
   const size_t bytes_max_;
@@ -110,6 +112,7 @@ class ChangeFeed {
   std::set<GroupId> moved_ ABSL_GUARDED_BY(mutex_);
   size_t bytes_ ABSL_GUARDED_BY(mutex_) = 0;
   uint64_t published_ ABSL_GUARDED_BY(mutex_) = 0;  // the total bytes ever published
+  uint64_t freed_at_ ABSL_GUARDED_BY(mutex_) = 0;   // `published_` at the last FreeMemory
 };
 
 }  // namespace quorate

@@ -78,6 +78,16 @@ TEST_F(ChangeFeedTest, ThePartitionAndTheNodeAreBounded) {
   EXPECT_FALSE(feed_.IsWanted(kOne));
 }
 
+TEST_F(ChangeFeedTest, FreeMemoryKeepsOnlyTheRowsSinceItsLastCall) {
+  Publish(kOne, 0, 9, 10'000);
+  feed_.FreeMemory();
+  EXPECT_EQ(Read(kOne, 0, 2), (Stamps{1, 2}));
+  Publish(kOne, 9, 10);
+  feed_.FreeMemory();
+  EXPECT_EQ(Read(kOne, 8, 10), std::nullopt);
+  EXPECT_EQ(Read(kOne, 9, 10), Stamps{10});
+}
+
 TEST_F(ChangeFeedTest, RowsThatNoPollHasSeenOutliveThePartitionsBound) {
   Publish(kOne, 0, 13, 10'000);
   EXPECT_EQ(Read(kOne, 0, 2), (Stamps{1, 2}));

@@ -173,6 +173,20 @@ class OneNodeTest(Served):
         self.assertLess(metric(self.node, "quorate_resp_buffered_bytes"), 97 << 20)
         self.assertEqual(good.call("INCR", "n"), 1)
 
+    def test_kept_messages_and_scripts_give_way_to_writes(self) -> None:
+        self.start(1, "--memory-limit-bytes", "256MiB")
+        for number in range(14):  # together they would keep more than the limit
+            self.cluster.create_keyspace(f"k{number}", "--routing", "redis", "--scripts", "on")
+            client = self.connect(f"k{number}")
+            for script in range(14):
+                self.call_until_done(client, "EVAL", f"return #'{script}{'x' * 900_000}'", 0)
+            for _ in range(5):
+                self.call_until_done(client, "PUBLISH", "news", MEGABYTE)
+        self.assertLess(metric(self.node, "quorate_watch_memory_bytes"), 33 << 20)
+
+    def call_until_done(self, client: Client, *command: Any) -> None:
+        wait_until(lambda: not isinstance(client.call(*command), Error), PATIENCE_S, "the node takes writes")
+
     def test_ten_thousand_connections_are_served_and_the_next_is_told(self) -> None:
         files = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
         resource.setrlimit(resource.RLIMIT_NOFILE, (files, files))

@@ -195,6 +195,13 @@ void Executors::Submit(Execution execution) {
   executor->Submit(std::move(execution));
 }
 
+void Executors::FreeMemory() {
+  const MutexLock lock(&mutex_);
+  for (const auto& [group, executor] : executors_) {
+    executor->FreeMemory();
+  }
+}
+
 void Executors::Stop() {
   sweepers_->SetReplicas({});
   large_reads_->Close();

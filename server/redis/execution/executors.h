@@ -43,6 +43,8 @@ class Executors final : public RedisEvictor {
   void AwaitSweep(GroupId group, Swept done) override;
   // They must be given each view of the cluster.
   [[nodiscard]] PageSweepers* sweepers() { return sweepers_.get(); }
+  // See PartitionExecutor.
+  void FreeMemory();
   // Fails all requests, now and later. Call it from outside the loops.
   void Stop();
 

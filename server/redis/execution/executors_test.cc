@@ -158,6 +158,15 @@ TEST_F(ExecutorsTest, ExecRunsOnlyIfItsWatchedKeysAreUnchanged) {
   EXPECT_EQ(Run(1, elsewhere), "*-1\r\n");
 }
 
+TEST_F(ExecutorsTest, FreeMemoryDropsOnlyTheWatchesFromBeforeItsLastCall) {
+  const ExecuteRequest older = ExecAfter(Send(1, Reads({"WATCH a"})), "INCR n");
+  executors_[0]->FreeMemory();
+  const ExecuteRequest newer = ExecAfter(Send(1, Reads({"WATCH b"})), "INCR n");
+  executors_[0]->FreeMemory();
+  EXPECT_EQ(Run(1, older), "*-1\r\n");
+  EXPECT_EQ(Run(1, newer), "*1\r\n:1\r\n");
+}
+
 TEST_F(ExecutorsTest, MultiThatWritesTooMuchIsUndone) {
   ExecuteRequest request = Writes({"SET before 1", "EXEC"});
   for (const char key : std::string("abcde")) {

@@ -104,6 +104,15 @@ void PartitionExecutor::Post(Task event) {
   loop_->Post([self = shared_from_this()] { self->Drain(); });
 }
 
+void PartitionExecutor::FreeMemory() {
+  Post([this] {
+    if (scripts_ != nullptr) {
+      scripts_->FreeMemory();
+    }
+    overlay_.watches.DropOlder();
+  });
+}
+
 void PartitionExecutor::Close() {
   gate_.Close([this] {
     {

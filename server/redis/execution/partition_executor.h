@@ -47,6 +47,8 @@ class PartitionExecutor : public std::enable_shared_from_this<PartitionExecutor>
 
   // Admission control limits how many requests wait here.
   void Submit(Execution execution);
+  // Drops the compiled scripts and the older rows of WATCH.
+  void FreeMemory();
   // Fails all requests, now and later. It waits for the one that is running.
   void Close();
 

@@ -21,8 +21,8 @@ namespace quorate::redis {
 // A PartitionExecutor owns it, and uses it on its loop.
 class WatchTable {
  public:
-  // A row lasts until at least this many other keys have been watched. The partitions of a cluster
-  // divide the number among them.
+  // A row lasts until at least this many other keys have been watched, if memory allows. The
+  // partitions of a cluster divide the number among them.
   static constexpr size_t kRecentRowsMax = 100'000;
   static constexpr size_t kRecentRowsMin = 4096;
 
@@ -33,7 +33,7 @@ class WatchTable {
 
   [[nodiscard]] internal::v1::WatchedKey Watch(std::string_view key) {
     if (recent_.size() >= recent_rows_max_) {
-      older_ = std::exchange(recent_, {});
+      DropOlder();
     }
     internal::v1::WatchedKey watched;
     watched.set_key_hash(RoutingHash(key));
@@ -42,6 +42,8 @@ class WatchTable {
                         .first->second);
     return watched;
   }
+  // Drops the rows that were not watched since its last call.
+  void DropOlder() { older_ = std::exchange(recent_, {}); }
   void NoteWrite(std::string_view key) {
     if (!recent_.empty() || !older_.empty()) {
       const uint64_t hash = RoutingHash(key);

@@ -62,6 +62,13 @@ class LuaRunner final : public ScriptRunner {
     }
   }
 
+  void FreeMemory() override {
+    interpreter_.reset();
+    while (unstored_bytes_ > kUnstoredBytesMax / 32) {
+      ForgetOldest();
+    }
+  }
+
  private:
   scripts::Interpreter& interpreter() {
     if (interpreter_ == nullptr) {

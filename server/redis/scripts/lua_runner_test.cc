@@ -138,6 +138,17 @@ TEST_F(LuaRunnerTest, KeepsOnlyTheLastScriptsThatItMayNotStore) {
   ExpectTrue({"collectgarbage() and collectgarbage('count') < 500"});
 }
 
+TEST_F(LuaRunnerTest, FreeMemoryKeepsOnlyAFewTextsThatAreNotStored) {
+  Restrict(internal::v1::REDIS_ACCESS_READ, "NOPERM no grant");
+  Eval("return 1");
+  runner_->FreeMemory();
+  EXPECT_TRUE(IsKnown());
+  Eval("return #'" + std::string(600'000, 'x') + "'");
+  runner_->FreeMemory();
+  EXPECT_FALSE(IsKnown());
+  ExpectTrue({"collectgarbage('count') < 500"});
+}
+
 TEST_F(LuaRunnerTest, FlushDeletesAllScriptsPageByPage) {
   Eval("redis.call('set', 'k', 1)");
   Eval("return 2");

@@ -281,12 +281,24 @@ class Runner {
       }
       scheduler_.At(begin + fault.at, "fault", kNoNode, [this, fault] { Inject(fault); });
     }
+    for (auto time = begin; plan_.knobs.request_rows_max > 0 && time < end; time += seconds(7)) {
+      scheduler_.At(time, "memory", kNoNode, [this] { FreeMemory(); });
+    }
     player_ = std::make_unique<OperationPlayer>(
         &scheduler_, plan_.operations,
         [this](const std::string& name) { return workloads_.at(name).get(); },
         [this](const absl::Status& refused) { Fail(std::string(refused.message())); });
     RunUntil([&] { return scheduler_.Now() >= end; }, end - begin);
     player_->Stop();  // a plan may have operations for later
+  }
+
+  // Nodes with little memory drop their caches.
+  void FreeMemory() {
+    for (uint32_t node = 1; node <= cluster_.size(); ++node) {
+      if (cluster_.IsRunning(node)) {
+        cluster_.node(node)->FreeMemory();
+      }
+    }
   }
 
   // A rebuild under load can take most of a run. If that left too few faults, they come after it.
