@@ -6,7 +6,7 @@ quorate_library(quorate_sim_cluster
 # Runs that are drawn from a seed, or read from text.
 quorate_library(quorate_sim_run
   SOURCES advice_follower.cc agreement.cc disaster.cc draw_plan.cc fault_draw.cc lasting_fault.cc run.cc run_plan.cc run_trace.cc
-          run_floors.cc
+          run_floors.cc run_settings.cc
   DEPENDS quorate_sim_workloads)
 
 quorate_binary(cluster_sim SOURCES allocator.cc cluster_sim_main.cc

@@ -16,7 +16,7 @@
 #include "tests/sim/cluster/plan_words.h"
 #include "tests/sim/cluster/raft_observer.h"
 #include "tests/sim/cluster/run_floors.h"
-#include "tests/sim/cluster/sim_regions.h"
+#include "tests/sim/cluster/run_settings.h"
 #include "tests/sim/cluster/snapshot_delay.h"
 #include "tests/sim/workloads/workload.h"
 
@@ -118,74 +118,11 @@ class Runner {
     return true;
   }
 
-  void SetNodeOptions() {
-    const Knobs& knobs = plan_.knobs;
-    ReplicaHost::Options& replication = cluster_.replication();
-    cluster_.SetFounders(
-        static_cast<uint32_t>(knobs.nodes - std::min(knobs.late_nodes, knobs.nodes - 1)));
-    cluster_.SetFront(options_.front);
-    cluster_.SetRepair(knobs.repair != 0);
-    cluster_.SetUnrouted(knobs.unrouted != 0);
-    if (knobs.log_keep_bytes > 0) {
-      replication.log_keep_bytes = knobs.log_keep_bytes;
-    }
-    if (knobs.snapshot_rate > 0) {
-      replication.snapshot_bytes_per_second = knobs.snapshot_rate;
-    }
-    if (knobs.lying_log_syncs != 0) {
-      // Peers would find out.
-      replication.held_at_start = false;
-      cluster_.LieAboutLogSyncs();
-    }
-    replication.quiet_after = milliseconds(knobs.quiet_after_ms);
-    if (knobs.open_writes_max > 0) {
-      replication.pending_writes_max = knobs.open_writes_max;
-    }
-    if (knobs.chunk_bytes > 0) {
-      replication.chunks = {.whole_bytes_max = 80, .chunk_bytes = knobs.chunk_bytes};
-    }
-    cluster_.SetRelays(knobs.relay != 0);
-    for (uint32_t node = 1; node <= cluster_.size(); ++node) {
-      cluster_.machine(node).disk().SetSize(uint64_t{1} << 40);
-    }
-    if (knobs.request_rows_max > 0) {
-      replication.request_rows_max = knobs.request_rows_max;
-      replication.request_memory_bytes = knobs.request_rows_max * 1024;  // for about six tables
-    }
-    cluster_.SetWriteBuffer(knobs.write_buffer_bytes);
-    cluster_.SetCache(knobs.cache_bytes);
-    for (uint32_t node = 1; node <= cluster_.size(); ++node) {
-      cluster_.machine(node).disk().SetReadDelay(std::chrono::microseconds(knobs.read_delay_us));
-    }
-    if (knobs.open_bytes_max > 0) {
-      replication.pending_write_bytes_max = knobs.open_bytes_max;
-    }
-    if (knobs.election_ms > 0) {
-      replication.election_timeout_min = milliseconds(knobs.election_ms);
-      replication.election_timeout_max = 2 * replication.election_timeout_min;
-      replication.heartbeat_interval = replication.election_timeout_min / 6;
-    }
-    if (knobs.watch_feed_bytes > 0) {
-      cluster_.watch_limits().feed_bytes_each = knobs.watch_feed_bytes;
-    }
-    if (knobs.watch_page_bytes > 0) {
-      cluster_.watch_limits().page_bytes = knobs.watch_page_bytes;
-    }
-  }
-
-  void SpreadOverRegions() {
-    for (uint32_t machine = 1; machine <= cluster_.size(); ++machine) {
-      network_.SetRegion(SimCluster::AddressOf(machine), RegionOfMachine(machine));
-      network_.SetRoundTrip(RegionOfMachine(machine), RegionOfMachine(machine + 1),
-                            milliseconds(plan_.knobs.round_trip_ms));
-      cluster_.SetZone(machine, plan_.knobs.regions != 0 ? ZoneOfMachine(machine) : "");
-    }
-  }
-
   bool SetUp() {
     const Knobs& knobs = plan_.knobs;
-    SetNodeOptions();
-    SpreadOverRegions();
+    cluster_.SetFront(options_.front);
+    SetNodeOptions(knobs, &cluster_);
+    SpreadOverRegions(knobs, &cluster_, &network_);
     client::Policy policy;
     if (knobs.changes_ms > 0) {
       policy.changes = milliseconds(knobs.changes_ms);
