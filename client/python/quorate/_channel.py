@@ -21,7 +21,7 @@ import grpc
 
 from ._errors import NotDoneError
 from ._failure import UNAVAILABLE, Failure
-from ._gevent import has_greenlets, reserve_threads
+from ._gevent import allow_finalizers_in_new_threads, has_greenlets, reserve_threads
 from ._messages import method
 from ._runtime import Runtime, now
 
@@ -124,6 +124,7 @@ def _has_grpc_threads() -> bool:
 def _adapt_to_gevent() -> None:
     from grpc.experimental.gevent import init_gevent
     _close_all()  # their locks would block all greenlets
+    allow_finalizers_in_new_threads()
     init_gevent()
 
 

@@ -28,6 +28,14 @@ def reserve_threads(count: int) -> None:
     pool.maxsize = max(pool.maxsize, _POOL_THREADS + count)
 
 
+def allow_finalizers_in_new_threads() -> None:
+    """A gRPC call takes a lock when it is collected. In gevent 22.10, that fails in a thread whose state gevent is just
+    setting up (https://github.com/gevent/gevent/issues/1961)."""
+    state = getattr(sys.modules.get("gevent._hub_local"), "_Threadlocal", None)
+    if state is not None and not hasattr(state, "hub"):
+        state.hub = None
+
+
 def note_main_hub() -> None:
     global _main_hub
     if has_greenlets() and not is_in_other_thread():

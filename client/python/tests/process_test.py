@@ -122,6 +122,26 @@ class ProcessTest(KeyspaceTest):
                 assert gevent.get_hub().threadpool.apply(keys.increment, ["n"]) == number
                 keys.increment("n")""", GEVENT)
 
+    def test_a_finalizer_may_take_a_lock_while_gevent_starts_a_thread(self):
+        self.run_program("""
+            import _queue, gc
+            class Call:
+                def __init__(self):
+                    self.cycle, self.lock = self, threading.Lock()
+                def __del__(self):
+                    self.lock.acquire()
+            def start(allocations):
+                gc.set_threshold(gc.get_count()[0] + allocations)
+                gevent.get_hub()
+                started.put(None)
+            client.ping()
+            started = _queue.SimpleQueue()
+            for allocations in range(20):
+                gc.set_threshold(0)
+                Call()
+                gevent.monkey.get_original("_thread", "start_new_thread")(start, (allocations,))
+                started.get()""", GEVENT)
+
     def test_greenlets_that_go_on_in_a_child_repeat_no_write(self):
         self.run_program("""
             import contextlib, gevent.event
