@@ -11,6 +11,7 @@ import servers
 LOADS = (0.5, 1.0, 1.5, 2.0, 3.0)
 VALUE_BYTES = 4000
 DEADLINE_MS = 1000
+CONNECTIONS = 16  # for the capacity too, which is higher over a single one
 LOOKS = {"quorate": ("Quorate", "#1f6fb2"), "etcd": ("etcd", "#999")}
 
 # Each round's rate of answers in time, divided by that round's capacity, by server and offered load.
@@ -19,7 +20,8 @@ Figures = dict[tuple[str, float], list[float]]
 
 def _rate(programs: str, name: str, cluster: servers.Servers, seconds: float, *more: object) -> float:
     words = ["run", "--target", name, "--endpoints", ",".join(cluster.endpoints), "--operation", "put",
-             "--value-bytes", VALUE_BYTES, "--seconds", seconds, "--warm-up", seconds / 2, *more]
+             "--value-bytes", VALUE_BYTES, "--seconds", seconds, "--warm-up", seconds / 2,
+             "--connections", CONNECTIONS, *more]
     keyspace = ["--keyspace", "spread"] if name == "quorate" else []
     return servers.kvbench(programs, [*map(str, words), *keyspace], 2 * seconds + 120, name)["rate"]
 
@@ -72,7 +74,7 @@ def compare(programs: str, rounds: int, seconds: float, folder: str, chart_path:
                 os.sched_setaffinity(0, cores[len(cores) // 2:])
                 capacities[name].append(capacity := _rate(programs, name, cluster, seconds, "--clients", 64))
                 for load in LOADS:
-                    rate = _rate(programs, name, cluster, seconds, "--rate", load * capacity, "--connections", 16,
+                    rate = _rate(programs, name, cluster, seconds, "--rate", load * capacity,
                                  "--clients", round(2 * load * capacity), "--deadline-ms", DEADLINE_MS)
                     found[name, load].append(rate / capacity)
             finally:
