@@ -195,7 +195,7 @@ class PacelcTest : public testing::Test, protected WholeNodes {
   size_t open_ = 0;
 };
 
-// The table of docs/internals/reliability.md is what this prints.
+// It prints the table that tests/integration/pacelc.py measures with real processes.
 TEST_F(PacelcTest, OnePartitionInFourClasses) {
   Play(kBefore, seconds(10));
   Cut();
