@@ -314,9 +314,7 @@ void Worker::FlushData() {
 void Worker::SendAll(PeerMessages& messages) {
   for (auto& [node, batch] : messages) {
     messages_sent_.Add(batch.size());
-    if (context_->options.watch_messages) {
-      ShowToWatcher(batch);
-    }
+    ShowToWatcher(batch);
     for (std::vector<internal::v1::RaftMessage>& envelope : SplitIntoEnvelopes(std::move(batch))) {
       context_->transport->SendRaft(node, std::move(envelope));
     }
@@ -324,6 +322,9 @@ void Worker::SendAll(PeerMessages& messages) {
 }
 
 void Worker::ShowToWatcher(const std::vector<internal::v1::RaftMessage>& messages) const {
+  if (!context_->options.watch_messages) {
+    return;
+  }
   for (const internal::v1::RaftMessage& message : messages) {
     // A message may outlive its sender by the rest of a turn.
     const Group* const group = Find(GroupId(message.group_id()));

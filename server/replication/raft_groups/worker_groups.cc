@@ -81,6 +81,10 @@ void Worker::RemoveGroup(GroupId group) {
   if (found == groups_.end()) {
     return;
   }
+  // Its last acknowledgements leave at the end of this turn, when their sender cannot be shown.
+  for (const auto& [node, messages] : after_persist_) {
+    ShowToWatcher(messages);
+  }
   found->second->Stop(
       {.reason = kv::v1::REASON_WRONG_NODE, .message = "the replica here was removed"});
   found->second->awake = false;

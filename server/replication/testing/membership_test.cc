@@ -344,5 +344,34 @@ TEST_F(TransferTest, EndsWhenTheHostStops) {
   EXPECT_FALSE((*done)->ok());
 }
 
+// A leader may commit with this acknowledgement, so the simulator's checkers must know of it.
+TEST(RemovedReplicaTest, ItsLastAcknowledgementIsShownToTheWatcher) {
+  const auto acknowledged = [](const internal::v1::RaftMessage& message) -> uint64_t {
+    return message.from() == ReplicaOn(2).value() ? message.append_response().match_index() : 0;
+  };
+  uint64_t shown = 0;
+  uint64_t sent = 0;
+  ReplicaHost::Options options;
+  options.watch_messages = [&](const internal::v1::RaftMessage& message, const auto&, const auto&) {
+    shown = std::max(shown, acknowledged(message));
+  };
+  TestCluster cluster(3, options);
+  cluster.Begin();
+  cluster.on_message = [&](const internal::v1::RaftMessage& message) {
+    sent = std::max(sent, acknowledged(message));
+  };
+  testing::TestNode& follower = cluster.node(2);
+  follower.log_loop->Pause();
+  ASSERT_TRUE(cluster.Await(cluster.Put(1, {.key = "k", .value = "v"})).ok());
+  const uint64_t before = shown;
+
+  // The worker learns in one turn that the entry is durable and that the replica must go.
+  follower.log_loop->Resume();
+  follower.SetReplicas({});
+  cluster.scheduler.RunFor(seconds(1));
+  ASSERT_GT(sent, before);
+  EXPECT_EQ(shown, sent);
+}
+
 }  // namespace
 }  // namespace quorate
