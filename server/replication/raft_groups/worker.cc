@@ -314,23 +314,23 @@ void Worker::FlushData() {
 void Worker::SendAll(PeerMessages& messages) {
   for (auto& [node, batch] : messages) {
     messages_sent_.Add(batch.size());
-    ShowToWatcher(batch);
+    for (const internal::v1::RaftMessage& message : batch) {
+      ShowToWatcher(message);
+    }
     for (std::vector<internal::v1::RaftMessage>& envelope : SplitIntoEnvelopes(std::move(batch))) {
       context_->transport->SendRaft(node, std::move(envelope));
     }
   }
 }
 
-void Worker::ShowToWatcher(const std::vector<internal::v1::RaftMessage>& messages) const {
+void Worker::ShowToWatcher(const internal::v1::RaftMessage& message) const {
   if (!context_->options.watch_messages) {
     return;
   }
-  for (const internal::v1::RaftMessage& message : messages) {
-    // A message may outlive its sender by the rest of a turn.
-    const Group* const group = Find(GroupId(message.group_id()));
-    if (group != nullptr && group->spec().self.value() == message.from()) {
-      context_->options.watch_messages(message, group->node(), group->log());
-    }
+  // A message may outlive its sender by the rest of a turn.
+  const Group* const group = Find(GroupId(message.group_id()));
+  if (group != nullptr && group->spec().self.value() == message.from()) {
+    context_->options.watch_messages(message, group->node(), group->log());
   }
 }
 

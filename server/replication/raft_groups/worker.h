@@ -138,7 +138,7 @@ class Worker final : public AppliedSink, public std::enable_shared_from_this<Wor
   void FlushData();
   void SendAll(PeerMessages& messages);
   // See ReplicaHost::Options::watch_messages.
-  void ShowToWatcher(const std::vector<internal::v1::RaftMessage>& messages) const;
+  void ShowToWatcher(const internal::v1::RaftMessage& message) const;
   // Makes every leader step down, and halts all groups.
   void OnPoisoned();
   void ArmDeadlineTimer();

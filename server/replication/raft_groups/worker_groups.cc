@@ -83,7 +83,11 @@ void Worker::RemoveGroup(GroupId group) {
   }
   // Its last acknowledgements leave at the end of this turn, when their sender cannot be shown.
   for (const auto& [node, messages] : after_persist_) {
-    ShowToWatcher(messages);
+    for (const internal::v1::RaftMessage& message : messages) {
+      if (GroupId(message.group_id()) == group) {
+        ShowToWatcher(message);
+      }
+    }
   }
   found->second->Stop(
       {.reason = kv::v1::REASON_WRONG_NODE, .message = "the replica here was removed"});
