@@ -35,6 +35,8 @@ SECONDS_AT_FULL_PACE = 240
 def lacking(upgrade_from: str | None) -> str | None:
     if not wired.is_inside():
         return "network-namespaces"
+    if not (released.ROOT / "client/node/dist/index.js").is_file():
+        raise SystemExit("the Node.js library is not built; `tools/check setup typescript` does that")
     try:
         if upgrade_from and not released.folder(released.RELEASES[upgrade_from]).is_dir():
             raise SystemExit(f"{upgrade_from} is not built; tests/integration/released.py does that")
