@@ -114,7 +114,7 @@ std::vector<std::string> EndsOfPieces(rocksdb::DB* db, const std::string& begin,
 // RocksDB keeps the output of a cancelled compaction for hours, unless it is made to look for it.
 void DeleteStrayFiles(rocksdb::DB* db) {
   db->DisableFileDeletions().PermitUncheckedError();
-  db->EnableFileDeletions(/*force=*/false).PermitUncheckedError();
+  EnableFileDeletions(db);
 }
 
 uint64_t FileBytesOf(rocksdb::DB* data, ReplicaId replica) {

@@ -6,6 +6,7 @@
 #include <rocksdb/flush_block_policy.h>
 #include <rocksdb/listener.h>
 #include <rocksdb/table.h>
+#include <rocksdb/version.h>
 
 #include <algorithm>
 #include <array>
@@ -214,7 +215,7 @@ rocksdb::Status CheckBlobFiles(rocksdb::DB* db, const std::string& path) {
       status = rocksdb::Status::Corruption(file, "the file is missing or has the wrong size");
     }
   }
-  db->EnableFileDeletions(/*force=*/false).PermitUncheckedError();
+  EnableFileDeletions(db);
   return status;
 }
 
@@ -377,6 +378,14 @@ std::optional<std::string> RangeIterator::StoppedAt() const {
     return std::nullopt;
   }
   return key;
+}
+
+void EnableFileDeletions(rocksdb::DB* db) {
+#if ROCKSDB_MAJOR >= 9
+  db->EnableFileDeletions().PermitUncheckedError();
+#else
+  db->EnableFileDeletions(/*force=*/false).PermitUncheckedError();
+#endif
 }
 
 }  // namespace quorate

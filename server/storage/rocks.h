@@ -78,6 +78,9 @@ class RangeIterator {
   std::unique_ptr<rocksdb::Iterator> iterator_;
 };
 
+// Undoes one call of DB::DisableFileDeletions, and leaves those of other threads in force.
+void EnableFileDeletions(rocksdb::DB* db);
+
 }  // namespace quorate
 
 #endif  // SERVER_STORAGE_ROCKS_H_
