@@ -3,6 +3,7 @@
 #include <rocksdb/db.h>
 #include <rocksdb/listener.h>
 #include <rocksdb/sst_file_manager.h>
+#include <rocksdb/version.h>
 #include <algorithm>
 #include <cstdlib>
 #include <utility>
@@ -188,7 +189,9 @@ void DiskSpace::Configure(Store store, rocksdb::Options* options) {
   if (unit_ != 0) {
     ScaleOptions(static_cast<uint64_t>(unit_), room_ < kLevelUnits[0] * unit_, uses_blobs_,
                  options);
+#if ROCKSDB_MAJOR < 9  // later versions have no such option
     options->ignore_max_compaction_bytes_for_input = false;
+#endif
     options->sst_partitioner_factory = std::make_shared<GapPartitionerFactory>();
     options->sst_file_manager = tracked.files;
     options->listeners.push_back(std::make_shared<Watchdog>(this));
