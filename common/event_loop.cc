@@ -40,6 +40,11 @@ EventLoop::~EventLoop() { Stop(); }
 
 bool EventLoop::IsCurrent() const { return t_current_loop == this; }
 
+bool EventLoop::HasThread() const {
+  MutexLock lock(&mutex_);
+  return !stopping_ && thread_.joinable();
+}
+
 bool EventLoop::Post(Task task) {
   LentThread* const lent = kind_ == Kind::kTakingVisits ? LentThread::Current() : nullptr;
   {

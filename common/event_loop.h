@@ -53,6 +53,8 @@ class EventLoop final : public Executor {
     return queue_length_.load(std::memory_order_relaxed);
   }
   [[nodiscard]] bool IsCurrent() const override;
+  // False for a kOnDemand loop that has had no work yet, and once the loop is stopping.
+  [[nodiscard]] bool HasThread() const;
 
   // Runs what was posted before, drops timers and later tasks, and joins the thread. Any thread but
   // the loop's; a second call does nothing.

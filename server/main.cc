@@ -12,6 +12,7 @@
 #include <csignal>
 #include <cstdio>
 #include <cstdlib>
+#include <functional>
 #include <future>
 #include <memory>
 #include <optional>
@@ -250,6 +251,7 @@ class Process {
   [[nodiscard]] resp::PortOptions RedisPortOptions();
   [[nodiscard]] RequestEntryOptions EntryOptions();
   [[nodiscard]] GrpcServerOptions ClientPortOptions();
+  void PostUnlessPending(std::atomic<bool>* is_pending, std::function<void()> task);
   void FollowReadiness();
   void HandOver();
 
@@ -257,6 +259,8 @@ class Process {
   const NodeSize size_;
   ConnectionLimits connections_;       // `clients` less those of --http-data
   std::optional<RequestEntry> entry_;  // it outlives the loops, whose tasks hold requests
+  std::atomic<bool> is_returning_memory_{false};
+  std::atomic<bool> is_dropping_caches_{false};
   ProductionRuntime runtime_;
   const std::vector<std::shared_ptr<void>> process_metrics_;
   EventLoop audit_writer_;
@@ -383,13 +387,27 @@ RequestEntryOptions Process::EntryOptions() {
     const auto view = node_->cluster_view();
     return view != nullptr && view->keyspace(name) != nullptr;
   };
-  options.return_memory = [this] {
-    runtime_.runtime().background->Post([this] {
+  options.drop_caches = [this](bool is_lasting) {
+    PostUnlessPending(&is_dropping_caches_, [this, is_lasting] {
       node_->FreeMemory();
-      ReturnFreeMemory();
+      runtime_.FlushThreadCaches();
+      if (is_lasting) {
+        node_->EmptyBlockCache();
+      }
     });
   };
+  options.return_memory = [this] { PostUnlessPending(&is_returning_memory_, ReturnFreeMemory); };
   return options;
+}
+
+// The background loop may be busy for minutes, and must not find a pile of these afterwards.
+void Process::PostUnlessPending(std::atomic<bool>* is_pending, std::function<void()> task) {
+  if (!is_pending->exchange(true)) {
+    runtime_.runtime().background->Post([is_pending, run = std::move(task)] {
+      run();
+      *is_pending = false;
+    });
+  }
 }
 
 void Process::FollowReadiness() {

@@ -487,6 +487,8 @@ void Node::FreeMemory() {
   runtime_.workers[0]->Post([this] { parts_->hints->FreeMemory(); });
 }
 
+void Node::EmptyBlockCache() { parts_->data->EmptyBlockCache(); }
+
 void Node::Stop() {
   Parts& parts = *parts_;
   if (!parts.started || parts.stopped) {

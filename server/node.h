@@ -140,6 +140,8 @@ class Node {
   // Drops what the node only caches outside RocksDB. Nothing else shrinks these caches while writes
   // are refused, so call it every few seconds while memory is short. Requires Start.
   void FreeMemory();
+  // The last resort when memory stays short: reads get slower, so that writes can go on.
+  void EmptyBlockCache();
 
   // The services exist from Start until the node is destroyed.
   [[nodiscard]] KeyValueService* key_value_service();

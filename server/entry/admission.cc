@@ -13,11 +13,14 @@ namespace quorate {
 namespace {
 
 // The percentages of the memory limit at which each level begins and ends. The hysteresis keeps a
-// node near a threshold from flapping.
+// node near a threshold from flapping. It is limited in time, since an idle node's usage may stay
+// between the two.
 constexpr size_t kShortFrom = 80;
 constexpr size_t kShortUntil = 75;
 constexpr size_t kCriticalFrom = 92;
 constexpr size_t kCriticalUntil = 87;
+constexpr Duration kHysteresisMax = std::chrono::seconds(5);
+constexpr Duration kLastingPressure = std::chrono::seconds(10);
 
 // A full queue: long enough for a node to work off a good part of it.
 constexpr double kFullDelayMs = 25;
@@ -201,25 +204,40 @@ absl::Status Admission::RefuseAsFull(RequestKind kind, size_t bytes, const std::
 void Admission::Tick(MonotonicTime now, size_t memory_bytes) {
   memory_.store(memory_bytes, std::memory_order_relaxed);
   if (limits_.memory_bytes_max != 0) {
-    MoveLevel(memory_bytes);
+    MoveLevel(now, memory_bytes);
   }
   if (now - window_begin_ >= kWindow) {
     EndWindow(now);
   }
 }
 
-void Admission::MoveLevel(size_t memory_bytes) {
-  const size_t limit = limits_.memory_bytes_max;
+void Admission::MoveLevel(MonotonicTime now, size_t memory_bytes) {
+  const auto level_by = [&](size_t short_percent, size_t critical_percent) {
+    const size_t limit = limits_.memory_bytes_max;
+    if (memory_bytes >= Percent(limit, critical_percent)) {
+      return MemoryLevel::kCritical;
+    }
+    return memory_bytes >= Percent(limit, short_percent) ? MemoryLevel::kShort
+                                                         : MemoryLevel::kNormal;
+  };
   const MemoryLevel before = memory_level();
-  MemoryLevel level = MemoryLevel::kNormal;
-  if (memory_bytes >= Percent(limit, kCriticalFrom) ||
-      (before == MemoryLevel::kCritical && memory_bytes >= Percent(limit, kCriticalUntil))) {
-    level = MemoryLevel::kCritical;
-  } else if (memory_bytes >= Percent(limit, kShortFrom) ||
-             (before != MemoryLevel::kNormal && memory_bytes >= Percent(limit, kShortUntil))) {
-    level = MemoryLevel::kShort;
-  }
+  const MemoryLevel reached = level_by(kShortFrom, kCriticalFrom);
+  const MemoryLevel near = level_by(kShortUntil, kCriticalUntil);
+  const MemoryLevel level =
+      now - level_reached_ < kHysteresisMax ? std::max(reached, std::min(before, near)) : reached;
   level_.store(level, std::memory_order_relaxed);
+  if (level == reached || level != before) {
+    level_reached_ = now;
+  }
+  if (near == MemoryLevel::kNormal) {
+    pressure_began_.reset();
+  } else if (level != MemoryLevel::kNormal && !pressure_began_) {
+    pressure_began_ = now;
+  }
+}
+
+bool Admission::IsPressureLasting(MonotonicTime now) const {
+  return pressure_began_ && now - *pressure_began_ >= kLastingPressure;
 }
 
 void Admission::EndWindow(MonotonicTime now) {

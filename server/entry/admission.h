@@ -128,6 +128,9 @@ class Admission {
 
   // Reports the process's memory usage. Call it several times a second.
   void Tick(MonotonicTime now, size_t memory_bytes);
+  // Whether memory became short a while ago, and the usage has stayed at least near that since.
+  // Only the caller of Tick may ask.
+  [[nodiscard]] bool IsPressureLasting(MonotonicTime now) const;
 
   [[nodiscard]] MemoryLevel memory_level() const { return level_.load(std::memory_order_relaxed); }
   // Returns true if a byte limit is over half used, so unread responses should be dropped sooner.
@@ -187,13 +190,15 @@ class Admission {
   [[nodiscard]] bool Sheds(RequestKind kind) const;
   absl::Status RefuseForMemory(RequestKind kind);
   absl::Status RefuseAsFull(RequestKind kind, size_t bytes, const std::string& why);
-  void MoveLevel(size_t memory_bytes);
+  void MoveLevel(MonotonicTime now, size_t memory_bytes);
   void EndWindow(MonotonicTime now);
 
   const AdmissionLimits limits_;
   std::array<Account, kRequestKinds> accounts_;
   std::atomic<size_t> memory_{0};
   std::atomic<MemoryLevel> level_{MemoryLevel::kNormal};
+  MonotonicTime level_reached_{};  // when the usage was last at or above its level's threshold
+  std::optional<MonotonicTime> pressure_began_;
   MonotonicTime window_begin_{};
 };
 

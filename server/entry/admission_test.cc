@@ -190,6 +190,21 @@ TEST_F(AdmissionTest, MemoryLevelsEndBelowWhereTheyBegin) {
   EXPECT_TRUE(Takes(RequestKind::kWrite)) << "not short again before its mark";
 }
 
+TEST_F(AdmissionTest, AMemoryLevelEndsIfUsageStaysJustBelowItsThreshold) {
+  for (const auto& [percent, kind] :
+       {std::pair(92U, RequestKind::kRead), std::pair(80U, RequestKind::kWrite)}) {
+    UseMemory(percent);
+    now_ += std::chrono::minutes(1);
+    UseMemory(percent);
+    now_ += std::chrono::seconds(4);
+    UseMemory(percent - 1);
+    EXPECT_FALSE(Takes(kind)) << percent;
+    now_ += std::chrono::seconds(1);
+    UseMemory(percent - 1);
+    EXPECT_TRUE(Takes(kind)) << percent;
+  }
+}
+
 TEST_F(AdmissionTest, MemoryDelayGrowsWithTheDistance) {
   UseMemory(80);
   const uint32_t soft = DelayOf(admission_.Enter(RequestKind::kWrite, 1));

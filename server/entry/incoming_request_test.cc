@@ -70,5 +70,41 @@ TEST_F(IncomingRequestTest, AResponseCountsUntilTheFrontReleasesIt) {
   EXPECT_EQ(entry_.admission().UsageOf(RequestKind::kRead).bytes, 0U);
 }
 
+TEST(RequestEntryTest, FreedMemoryIsReturnedAtEachTickUnderPressure) {
+  ManualScheduler clock;
+  size_t used = 0;
+  int calls = 0;
+  RequestEntry entry({.limits = {.memory_bytes_max = 1000},
+                      .memory_bytes = [&] { return used; },
+                      .return_memory = [&] { ++calls; }},
+                     &clock);
+  for (const size_t now_used : {700U, 850U, 850U, 950U, 700U}) {
+    used = now_used;
+    clock.RunFor(std::chrono::milliseconds(100));
+    EXPECT_EQ(entry.Tick(), used > 700);
+  }
+  EXPECT_EQ(calls, 3);
+}
+
+TEST(RequestEntryTest, MemoryPressureIsLastingUnlessUsageFallsWellBelowTheThreshold) {
+  ManualScheduler clock;
+  size_t used = 0;
+  std::vector<bool> calls;
+  RequestEntry entry({.limits = {.memory_bytes_max = 1000},
+                      .memory_bytes = [&] { return used; },
+                      .drop_caches = [&](bool is_lasting) { calls.push_back(is_lasting); }},
+                     &clock);
+  for (int round = 0; round < 2; ++round) {
+    calls.clear();
+    // The level is normal at the first two ticks, and for one tick before the last.
+    for (const size_t now_used : {740U, 790U, 850U, 950U, 850U, 780U, 780U, 850U}) {
+      used = now_used;
+      clock.RunFor(std::chrono::seconds(3));
+      entry.Tick();
+    }
+    EXPECT_EQ(calls, (std::vector{false, false, false, false, true}));
+  }
+}
+
 }  // namespace
 }  // namespace quorate

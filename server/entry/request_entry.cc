@@ -23,7 +23,7 @@ void RequestEntry::CountRefusal(RequestMethodMetrics* method, const std::string&
 }
 
 bool RequestEntry::Tick() {
-  constexpr Duration kReturnMemoryInterval = std::chrono::seconds(3);
+  constexpr Duration kDropCachesInterval = std::chrono::seconds(3);
   const MonotonicTime now = clock_->Now();
   const MemoryLevel before = admission_.memory_level();
   admission_.Tick(now, options_.memory_bytes ? options_.memory_bytes() : 0);
@@ -33,9 +33,13 @@ bool RequestEntry::Tick() {
                                     {"used_bytes", admission_.memory_bytes()},
                                     {"limit_bytes", admission_.limits().memory_bytes_max}});
   }
-  if (level != MemoryLevel::kNormal && options_.return_memory &&
-      now - memory_returned_ >= kReturnMemoryInterval) {
-    memory_returned_ = now;
+  if (level != MemoryLevel::kNormal && options_.drop_caches &&
+      now - caches_dropped_ >= kDropCachesInterval) {
+    caches_dropped_ = now;
+    options_.drop_caches(admission_.IsPressureLasting(now));
+  }
+  // Large requests, even refused ones, can leave a hundred MiB of freed memory in a second.
+  if (level != MemoryLevel::kNormal && options_.return_memory) {
     options_.return_memory();
   }
   const uint64_t seen_before = std::exchange(requests_seen_, admission_.taken_total());

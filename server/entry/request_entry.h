@@ -18,8 +18,10 @@ struct RequestEntryOptions {
   RequestMetricsOptions observe{};
   // Returns the process's memory usage, which is compared with the limits' memory_bytes_max.
   std::function<size_t()> memory_bytes{};
-  // Called every few seconds under memory pressure to release free memory. It must not block.
+  // Called at each Tick under memory pressure to release free memory. It must not block.
   std::function<void()> return_memory{};
+  // Likewise, but every few seconds. `is_lasting`: earlier calls have not ended the pressure.
+  std::function<void(bool is_lasting)> drop_caches{};
 };
 
 // How the entry treats the requests of one method.
@@ -71,7 +73,7 @@ class RequestEntry {
   RequestMetrics metrics_;
   const std::vector<std::shared_ptr<void>> collectors_;
   // Only Tick uses these.
-  MonotonicTime memory_returned_{};
+  MonotonicTime caches_dropped_{};
   uint64_t requests_seen_ = 0;
 };
 

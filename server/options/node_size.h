@@ -34,7 +34,7 @@ struct NodeSize {
 // The threads are in proportion to their shares of a write's processor time. The cache and the
 // seven write buffers of the two stores take at most about half of the memory limit.
 //
-// An idle node with full caches must stay below 75 % of the limit, or it refuses writes for good.
+// An idle node with full caches must stay below 75 % of the limit, or it keeps refusing writes.
 // So a small limit shrinks all buffers, and a --cache-bytes that does not fit is lowered.
 [[nodiscard]] inline NodeSize SizeNode(const KvdOptions& options, const MachineSize& machine) {
   constexpr size_t kMiB = size_t{1} << 20;

@@ -128,6 +128,18 @@ void ReturnFreeMemory() {
   }
 }
 
+void FlushThreadCache() {
+  if (mallctl != nullptr) {
+    mallctl("thread.tcache.flush", nullptr, nullptr, nullptr, 0);
+  }
+}
+
+void DisableThreadCache() {
+  if (bool enabled = false; mallctl != nullptr) {
+    mallctl("thread.tcache.enabled", nullptr, nullptr, &enabled, sizeof(enabled));
+  }
+}
+
 void PagePrefaulter::Expect(const void* bytes, size_t size) {
   constexpr uintptr_t kWindowBytes = 128 << 10;
   const auto address = reinterpret_cast<uintptr_t>(bytes);

@@ -25,6 +25,11 @@ namespace quorate {
 // second and makes allocations wait meanwhile.
 void ReturnFreeMemory();
 
+// The allocator caches freed blocks for each thread. ReturnFreeMemory cannot reach them, and an
+// idle thread keeps them for ever. These empty the calling thread's cache, once or for good.
+void FlushThreadCache();
+void DisableThreadCache();
+
 // Prefaults memory that is about to be written, 128 KiB per system call, at half the cost of a
 // fault per page. Changes no byte, and does nothing before Linux 5.14. Thread-safe.
 class PagePrefaulter {

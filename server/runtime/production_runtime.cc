@@ -8,6 +8,7 @@
 
 #include "common/random.h"
 #include "server/runtime/proc_file.h"
+#include "server/runtime/process_memory.h"
 
 namespace quorate {
 
@@ -47,6 +48,14 @@ ProductionRuntime::~ProductionRuntime() { Stop(); }
 
 Executor* ProductionRuntime::AddLoop(std::string name, EventLoop::Kind kind) {
   return loops_.emplace_back(std::make_unique<EventLoop>(std::move(name), &clock_, kind)).get();
+}
+
+void ProductionRuntime::FlushThreadCaches() {
+  for (auto& loop : loops_) {
+    if (loop->HasThread()) {
+      loop->Post(FlushThreadCache);
+    }
+  }
 }
 
 void ProductionRuntime::Stop() {

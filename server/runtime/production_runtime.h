@@ -34,6 +34,9 @@ class ProductionRuntime {
 
   [[nodiscard]] const Runtime& runtime() const { return runtime_; }
 
+  // Asks each thread to call FlushThreadCache, and starts none. Any thread may call it.
+  void FlushThreadCaches();
+
   // Stops every loop after what was posted to it has run; what a draining loop posts to one already
   // stopped is dropped. The node must not need its loops any more, but may still exist.
   void Stop();

@@ -29,10 +29,11 @@ TEST(ProductionRuntimeTest, GivesEverySeamButTheNetwork) {
 
 TEST(ProductionRuntimeTest, AReaderHasNoThreadUntilItIsUsed) {
   const uint64_t before = ReadProcessStats().threads;
-  const ProductionRuntime production({.readers = 100});
+  ProductionRuntime production({.readers = 100});
   const uint64_t started = ReadProcessStats().threads;
   EXPECT_LT(started, before + 100);
   production.runtime().readers[7]->Post([] {});
+  production.FlushThreadCaches();
   EXPECT_EQ(ReadProcessStats().threads, started + 1);
 }
 

@@ -60,6 +60,17 @@ TEST_F(DataReadsTest, WhoMustNotWaitReadsNoPieceOfAnIndex) {
   EXPECT_TRUE(store_->GetFromMemory(kRead, key).value().has_value());
 }
 
+TEST_F(DataReadsTest, AnEmptiedBlockCacheFillsAgain) {
+  Fill(/*keys=*/1'000, /*cache_bytes=*/8 << 20);
+  const std::string key = KeyNumber(500);
+  for (int round = 0; round < 2; ++round) {
+    EXPECT_TRUE(store_->Get(kRead, key).value().has_value());
+    EXPECT_TRUE(store_->GetFromMemory(kRead, key).ok());
+    store_->EmptyBlockCache();
+    EXPECT_TRUE(absl::IsUnavailable(store_->GetFromMemory(kRead, key).status()));
+  }
+}
+
 // Keys that differ only at their end make indexes as large as the records.
 TEST_F(DataReadsTest, LongKeysHoldNoMemoryBeyondTheCache) {
   prefix_.assign(4000, 'k');

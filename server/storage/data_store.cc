@@ -498,6 +498,8 @@ absl::Status DataStore::DestroyReplica(ReplicaId replica, bool flushes) {
   return flushes ? Flush() : absl::OkStatus();
 }
 
+void DataStore::EmptyBlockCache() { cache_->EraseUnRefEntries(); }
+
 absl::Status DataStore::Flush() {
   rocksdb::FlushOptions options;
   // Otherwise it waits for compactions, which may not fit the disk.

@@ -251,6 +251,9 @@ class DataStore {
   // apply loop. As with Apply, nothing more may be applied after an error.
   absl::Status InstallSnapshot(StagedSnapshot& snapshot);
 
+  // Drops the cached blocks that no read is using.
+  void EmptyBlockCache();
+
   // Everything applied before the call is durable on return. Blocks on the disk.
   absl::Status Flush();
   // Returns the highest applied index known to be flushed, or 0. The log is no longer needed up to

@@ -397,6 +397,15 @@ class BoundsTest(HttpTest):
     def inflight(self, node: cluster.Node, kind: str) -> float:
         return self.figure(node, f'quorate_requests_inflight{{kind="{kind}"}}')
 
+    def test_idle_threads_keep_little_memory(self) -> None:
+        node, port = self.start()
+        connection = self.enterContext(contextlib.closing(http.client.HTTPConnection(port.address, timeout=PATIENCE_S)))
+        before = self.figure(node, "process_resident_memory_bytes")
+        for number in range(2000):  # the threads take turns, and each would cache blocks of many sizes
+            connection.request("GET", f"{LARGE}/absent", headers={"Unused": "x" * (number * 37 % 4000)})
+            self.assertEqual(json.load(connection.getresponse())["reason"], "KEY_NOT_FOUND")
+        self.assertLess(self.figure(node, "process_resident_memory_bytes") - before, 15 * MIB)
+
     def test_silent_and_slow_clients_do_not_shut_others_out(self) -> None:
         node, port = self.start("--slow-reader-timeout", "60m", "--connections-max", "800")
         silent = [self.connect(port, "GET /v1" * (number % 2)) for number in range(250)]  # of 200 that it keeps

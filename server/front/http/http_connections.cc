@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "common/status_macros.h"
+#include "server/runtime/process_memory.h"
 
 namespace quorate {
 namespace {
@@ -148,6 +149,7 @@ void HttpConnections::ReceiveOf(uint64_t number) {
 }
 
 void HttpConnections::ServeOne(const Connection& connection) {
+  DisableThreadCache();  // or the pool's many idle threads would hold tens of MiB
   const bool keeps = serve_(connection.get());
   // The answer ends only now that its request holds nothing, or a client that asks again at once
   // could be refused for what it has just finished.
