@@ -204,6 +204,7 @@ NodeStatus NodeStatusOf(const kv::v1::GetNodeStatusResponse& status) {
   out.change_bytes = status.change_bytes();
   out.slow_reason = status.slow_reason();
   out.overloaded_queue = status.overloaded_queue();
+  out.memory_short = status.memory_short();
   out.store_failed = status.has_store_failed()
                          ? status.store_failed()
                          : out.not_ready_reason.starts_with("the store failed");

@@ -149,6 +149,7 @@ void NodeAdminService::Handle(const CallContext& /*call*/,
   response.set_requests_total(sum("quorate_requests_total"));
   response.set_errors_total(sum("quorate_request_errors_total"));
   response.set_memory_bytes(sum("process_resident_memory_bytes"));
+  response.set_memory_short(sum("quorate_memory_level") != 0);
   response.set_failures_total(sum("quorate_request_failures_total"));
   const ReportedDisk disk = parts_.liveness->DiskOf(self.node_id);
   response.set_disk_bytes(disk.data_bytes != 0 ? disk.data_bytes

@@ -184,6 +184,11 @@ class EverydayTest(ClusterTest):
         lone = self.nodes.kvctl_command("status", endpoints=self.nodes.nodes[:1], output="auto", timeout=PATIENCE_S)
         Terminal(self, lone).expect("cannot connect; is kvd running there?")
 
+    def test_a_node_without_enough_memory_is_not_healthy(self):
+        nodes = self.new_cluster(1)
+        nodes.start_and_init("--memory-limit-bytes", "32MiB")
+        wait_until(lambda: "node 1 is short of memory" in nodes.kvctl("health").output, PATIENCE_S, "health says so")
+
     def test_a_move_to_a_dead_node_shows_in_status(self):
         self.start(3)
         self.nodes.create_keyspace("one", "--partitions", "1", replicas=1)

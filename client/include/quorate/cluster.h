@@ -256,6 +256,7 @@ struct NodeStatus {
   uint64_t change_bytes = 0;       // of its kept changes; 0 while the disk has much room
   std::string slow_reason{};       // why it has given up its leaders; empty if it is not slow
   std::string overloaded_queue{};  // where requests wait too long; empty if nowhere
+  bool memory_short = false;       // it refuses writes and scans for lack of memory
 };
 
 // kOwner is a replica of a quorum keyspace, which has no leaders.

@@ -311,6 +311,11 @@ void AddLoadFindings(const client::Node& node, const client::NodeStatus& status,
   if (!status.slow_reason.empty()) {
     add(Health::kDegraded, " is slow, and gives up its leaders: " + Printable(status.slow_reason));
   }
+  if (status.memory_short) {
+    add(Health::kDegraded,
+        " is short of memory, and refuses writes and perhaps reads; if that lasts, raise its "
+        "--memory-limit-bytes");
+  }
   if (!status.overloaded_queue.empty()) {
     add(Health::kHealthy,
         fmt::format(" is at its capacity ({} queue); kvctl top shows the busiest keyspaces",

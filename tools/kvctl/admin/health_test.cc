@@ -105,6 +105,12 @@ TEST_F(HealthTest, ALowDiskIsReportedWithTheWaysToMakeRoom) {
   EXPECT_EQ(health(), Health::kHealthy);
 }
 
+TEST_F(HealthTest, ANodeThatIsShortOfMemoryDegradesTheCluster) {
+  answers_.statuses[1].node.memory_short = true;
+  EXPECT_THAT(text(), HasSubstr("is short of memory"));
+  EXPECT_EQ(health(), Health::kDegraded);
+}
+
 TEST_F(HealthTest, ThreeNodesAreNotHealthyUntilTheClusterStateSurvivesOne) {
   answers_.state.meta.replicas = {{.node_id = 1, .incarnation = 7}};
   EXPECT_THAT(text(), HasSubstr("only one voter"));
