@@ -40,6 +40,19 @@ std::optional<LogPosition> PositionOf(const kv::v1::ConsistencyReceipt& receipt)
                      .applied_index = receipt.applied_index()};
 }
 
+PeerView PeerViewOf(const kv::v1::PeerView& peer) {
+  PeerView out{.node_id = peer.node_id(),
+               .alive = peer.alive(),
+               .last_heard_ms = peer.last_heard_ms(),
+               .epoch = peer.epoch(),
+               .other_history = peer.other_history(),
+               .relay_node = peer.relay_node()};
+  if (peer.has_round_trip_ms()) {
+    out.round_trip = std::chrono::milliseconds(peer.round_trip_ms());
+  }
+  return out;
+}
+
 }  // namespace
 
 std::optional<Version> VersionOf(std::string_view bytes) {
@@ -179,15 +192,7 @@ NodeStatus NodeStatusOf(const kv::v1::GetNodeStatusResponse& status) {
   out.not_ready_reason = status.not_ready_reason();
   out.epoch = status.epoch();
   for (const auto& peer : status.peers()) {
-    out.peers.push_back({.node_id = peer.node_id(),
-                         .alive = peer.alive(),
-                         .last_heard_ms = peer.last_heard_ms(),
-                         .epoch = peer.epoch(),
-                         .other_history = peer.other_history(),
-                         .relay_node = peer.relay_node()});
-    if (peer.has_round_trip_ms()) {
-      out.peers.back().round_trip = std::chrono::milliseconds(peer.round_trip_ms());
-    }
+    out.peers.push_back(PeerViewOf(peer));
   }
   out.uptime_ms = status.uptime_ms();
   out.requests_total = status.requests_total();

@@ -74,7 +74,20 @@ void AddPeers(const ClusterView& view, const Liveness& liveness, const MetaClien
   }
 }
 
+void DescribeMetrics(const MetricsRegistry& metrics, kv::v1::GetNodeStatusResponse* response) {
+  const auto sum = [&](const char* name) { return static_cast<uint64_t>(metrics.Sum(name)); };
+  response->set_requests_total(sum("quorate_requests_total"));
+  response->set_errors_total(sum("quorate_request_errors_total"));
+  response->set_failures_total(sum("quorate_request_failures_total"));
+  response->set_memory_bytes(sum("process_resident_memory_bytes"));
+  response->set_memory_short(sum("quorate_memory_level") != 0);
+  if (response->disk_bytes() == 0) {  // the disk has not been measured yet
+    response->set_disk_bytes(sum("quorate_rocksdb_sst_bytes"));
+  }
+}
+
 void DescribeDisk(const ReportedDisk& disk, kv::v1::GetNodeStatusResponse* response) {
+  response->set_disk_bytes(disk.data_bytes);
   response->set_change_bytes(disk.change_bytes);
   response->set_disk_total_bytes(disk.total_bytes);
   response->set_disk_free_bytes(disk.free_bytes);
@@ -143,18 +156,9 @@ void NodeAdminService::Handle(const CallContext& /*call*/,
   response.set_uptime_ms(MillisOf(now - parts_.started));
   response.set_meta_leader(parts_.meta->leader().value());
   response.set_leads_meta(parts_.meta->CanChange());
-  const auto sum = [this](const char* name) {
-    return static_cast<uint64_t>(parts_.metrics->Sum(name));
-  };
-  response.set_requests_total(sum("quorate_requests_total"));
-  response.set_errors_total(sum("quorate_request_errors_total"));
-  response.set_memory_bytes(sum("process_resident_memory_bytes"));
-  response.set_memory_short(sum("quorate_memory_level") != 0);
-  response.set_failures_total(sum("quorate_request_failures_total"));
   const ReportedDisk disk = parts_.liveness->DiskOf(self.node_id);
-  response.set_disk_bytes(disk.data_bytes != 0 ? disk.data_bytes
-                                               : sum("quorate_rocksdb_sst_bytes"));
   DescribeDisk(disk, &response);
+  DescribeMetrics(*parts_.metrics, &response);
   const LoadGauge::Description load = parts_.membership->DescribeLoad();
   response.set_slow_reason(load.slow_reason);
   response.set_overloaded_queue(load.overloaded_queue);
