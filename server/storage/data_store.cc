@@ -4,6 +4,9 @@
 #include <rocksdb/listener.h>
 #include <rocksdb/write_batch.h>
 #include <xxhash.h>
+#if __has_include(<rocksdb/advanced_cache.h>)
+#include <rocksdb/advanced_cache.h>  // where later versions define Cache
+#endif
 
 #include <algorithm>
 #include <chrono>
