@@ -18,7 +18,7 @@ quorate_binary(history_load
     Threads::Threads)
 
 quorate_binary(library_driver SOURCES library_driver.cc
-  DEPENDS quorate_client quorate_proto_kv absl::strings nlohmann_json::nlohmann_json)
+  DEPENDS quorate_client quorate_common quorate_proto_kv absl::strings nlohmann_json::nlohmann_json)
 
 quorate_binary(flood_grpc SOURCES flood_grpc.cc
   DEPENDS quorate_proto_kv_service quorate_errors gRPC::grpc++ fmt::fmt Threads::Threads)

@@ -11,6 +11,7 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/escaping.h"
+#include "common/encoding.h"
 #include "kv/v1/errors.pb.h"
 #include "quorate/client.h"
 #include "quorate/lock.h"
@@ -51,7 +52,7 @@ BatchOperation OperationOf(const json& fields) {
                            .key = fields.at("key"),
                            .value = fields.value("value", ""),
                            .delta = fields.value("delta", int64_t{0}),
-                           .context = absl::HexStringToBytes(fields.value("context", "")),
+                           .context = FromHex(fields.value("context", "")).value(),
                            .ttl = TimeIn(fields, "ttl_ms")};
   operation.condition = {.if_absent = fields.value("if_absent", false),
                          .if_version = Version::FromHex(fields.value("if_version", "")),
@@ -365,10 +366,10 @@ class Driver {
 
   json StartWatch(const json& command) {
     const json& fields = command.at("range");
-    watch_ = keyspace().Watch(
-        {.key = fields.value("key", ""), .prefix = fields.value("prefix", "")},
-        {.from_now = fields.value("from_now", false),
-         .resume_token = absl::HexStringToBytes(fields.value("resume_token", ""))});
+    watch_ =
+        keyspace().Watch({.key = fields.value("key", ""), .prefix = fields.value("prefix", "")},
+                         {.from_now = fields.value("from_now", false),
+                          .resume_token = FromHex(fields.value("resume_token", "")).value()});
     events_.clear();
     return Events(command);
   }
