@@ -74,8 +74,9 @@ def tidy(build, sources, arguments, name):
     started = time.monotonic()
     older_headers = "|".join(path for path in older_tests() if path.endswith(".h"))
     # The warnings that count are those of the compiler that builds the tree, which is another version.
+    # That compiler also checks the format strings: this version rejects those in the headers of fmt 10.
     done = subprocess.run(["clang-tidy-22", "--quiet", f"--exclude-header-filter=/({older_headers})$", unit,
-                           "--", *arguments, "-w"], cwd=build,
+                           "--", *arguments, "-w", "-DFMT_CONSTEVAL="], cwd=build,
                           capture_output=True, text=True, check=False)
     os.remove(unit)
     return done.returncode, done.stdout + done.stderr, time.monotonic() - started
