@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <boost/beast/http/basic_parser.hpp>
 #include <boost/beast/http/status.hpp>
+#include <boost/version.hpp>
 #include <vector>
 
 #include "common/status_macros.h"
@@ -124,6 +125,11 @@ absl::Status ErrorOfHead(const beast::error_code& error, const HttpHead& head,
   if (error == Error::header_limit) {
     return InvalidField("head", "must have at most 256 headers");
   }
+#if BOOST_VERSION >= 108300
+  if (error == Error::multiple_content_length) {
+    return InvalidField("Content-Length", "must be one number");
+  }
+#endif
   if (error == Error::bad_content_length && head.Header("transfer-encoding") == nullptr) {
     return InvalidField("Content-Length", "must be one number");
   }
