@@ -81,6 +81,8 @@ rocksdb::Options CommonOptions(const StoreOptions& options) {
   rocks.max_bgerror_resume_count = 0;
   rocks.listeners.push_back(std::make_shared<FullDiskPolicy>());
   rocks.write_buffer_size = options.write_buffer_bytes;
+  // ShrinkFirstLevels needs level 1 to be in use. The default depends on RocksDB's version.
+  rocks.level_compaction_dynamic_level_bytes = false;
   // The pools have threads for both stores, so that neither waits for the other.
   rocks.max_background_compactions = static_cast<int>(options.compaction_jobs);
   rocks.max_background_flushes = 1;
