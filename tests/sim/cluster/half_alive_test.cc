@@ -135,7 +135,9 @@ TEST_F(FailedStoreTest, NoNodeTakesASnapshotByAnOlderStateThanTheBackups) {
   request.set_known_epoch(View()->epoch());
   EXPECT_TRUE(Send(request).ok());
   request.set_known_epoch(View()->epoch() + 1);
-  EXPECT_THAT(std::string(Send(request).status.message()), HasSubstr("has not heard"));
+  EXPECT_THAT(std::string(Send(request, /*machine=*/1).status.message()),
+              HasSubstr("has not heard"));
+  EXPECT_FALSE(Send(request).ok());  // the message is that of whichever node was asked last
 }
 
 TEST_F(FailedStoreTest, WithASecondNodeDownItsRestartComesBeforeAnyRecovery) {
