@@ -138,7 +138,8 @@ void Group::Tick(MonotonicTime now) {
       }
     }
     leadership_.YieldIfDamaged(spec_, &node_, now);
-    leadership_.YieldIfImpaired(spec_, awaits_space_, &node_, now, [&] { LogTime(now); });
+    const bool is_stuck = awaits_space_ && context_->space->state().level >= DiskLevel::kFull;
+    leadership_.YieldIfImpaired(spec_, is_stuck, &node_, now, [&] { LogTime(now); });
     leadership_.ReturnToPreferred(spec_, &node_, now, [&] { LogTime(now); });
   }
   if (ticks_ % kTicksBetweenLogChecks == 0) {

@@ -17,6 +17,8 @@ bool Leads(const raft::RaftNode& node) { return node.role() == raft::Role::kLead
 
 // A transfer that fails has refused writes for an election timeout, so the next waits this many.
 constexpr int kTimeoutsBetweenYields = 8;
+// A leader that cannot apply its log serves nothing anyway.
+constexpr int kTimeoutsBetweenYieldsIfStuck = 2;
 constexpr Duration kFollowerWriteTime = std::chrono::milliseconds(50);
 constexpr Duration kFitnessCheckInterval = std::chrono::seconds(1);
 
@@ -133,8 +135,8 @@ void LeadershipControl::YieldIfDamaged(const ReplicaSpec& spec, raft::RaftNode* 
   }
 }
 
-ReplicaId LeadershipControl::LeastImpaired(const ReplicaSpec& spec,
-                                           const raft::RaftNode& node) const {
+ReplicaId LeadershipControl::LeastImpaired(const ReplicaSpec& spec, const raft::RaftNode& node,
+                                           std::span<const ReplicaId> except) const {
   ReplicaId best;
   if (impaired_->empty()) {
     return best;
@@ -146,13 +148,20 @@ ReplicaId LeadershipControl::LeastImpaired(const ReplicaSpec& spec,
         status.followers[(i + spec.group.value()) % status.followers.size()];
     // What is in flight to it counts, or under load only the fastest follower would be up to date.
     if (each.recently_active && !each.returning && !each.awaits_snapshot &&
-        each.next > status.commit &&
+        each.next > status.commit && std::ranges::count(except, each.replica) == 0 &&
         std::ranges::count(node.configuration().voters, each.replica) > 0 &&
         RankOf(each.replica, spec, *impaired_) < RankOf(best, spec, *impaired_)) {
       best = each.replica;
     }
   }
   return best;
+}
+
+ReplicaId LeadershipControl::NextToTry(const ReplicaSpec& spec, const raft::RaftNode& node) {
+  if (LeastImpaired(spec, node, tried_).IsZero()) {
+    tried_.clear();
+  }
+  return tried_.emplace_back(LeastImpaired(spec, node, tried_));
 }
 
 bool LeadershipControl::TransferToBestVoter(const ReplicaSpec& spec, raft::RaftNode* node,
@@ -165,25 +174,24 @@ bool LeadershipControl::TransferToBestVoter(const ReplicaSpec& spec, raft::RaftN
   return !next.IsZero() && node->TransferLeadership(next, now).ok();
 }
 
-void LeadershipControl::YieldIfImpaired(const ReplicaSpec& spec, bool awaits_space,
+void LeadershipControl::YieldIfImpaired(const ReplicaSpec& spec, bool is_stuck,
                                         raft::RaftNode* node, MonotonicTime now,
                                         absl::FunctionRef<void()> before) {
-  const Duration pause = kTimeoutsBetweenYields * context_->options.election_timeout_min;
+  const Duration timeout = context_->options.election_timeout_min;
+  const Duration pause = kTimeoutsBetweenYields * timeout;
   if (!Leads(*node)) {
     // Whoever hands over to an impaired node may be about to stop, and must not get the lead back.
     next_yield_ = std::max(next_yield_, now + (pause / 2));
     return;
   }
-  // On a disk that is not full, it only waits for the next measurement.
-  const bool is_stuck = awaits_space && context_->space->state().level >= DiskLevel::kFull;
   if (now < next_yield_ || impaired_->empty() ||
       !(is_stuck || HasBetterLeader(spec, node->configuration(), *impaired_))) {
     return;
   }
-  if (const ReplicaId best = LeastImpaired(spec, *node);
+  if (const ReplicaId best = is_stuck ? NextToTry(spec, *node) : LeastImpaired(spec, *node);
       is_stuck ? !best.IsZero()
                : RankOf(best, spec, *impaired_) < RankOf(spec.self, spec, *impaired_)) {
-    next_yield_ = now + pause;
+    next_yield_ = now + (is_stuck ? kTimeoutsBetweenYieldsIfStuck * timeout : pause);
     before();
     node->TransferLeadership(best, now).IgnoreError();
   }

@@ -4,7 +4,9 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string_view>
+#include <vector>
 
 #include "absl/functional/function_ref.h"
 #include "raft/raft_node.h"
@@ -57,9 +59,10 @@ class LeadershipControl {
   // and send it for a rebuild. Each finding causes one attempt, so that replicas with different
   // damage do not pass leadership around forever.
   void YieldIfDamaged(const ReplicaSpec& spec, raft::RaftNode* node, MonotonicTime now);
-  // Hands over to a voter on a less impaired node, or on any live one if this replica has no room
-  // to apply its log. `before` is as below.
-  void YieldIfImpaired(const ReplicaSpec& spec, bool awaits_space, raft::RaftNode* node,
+  // Hands over to a voter on a less impaired node, or on any live one if this replica is stuck
+  // without room to apply its log. That needs a full disk: on others, a replica only waits for the
+  // next measurement. `before` is as below.
+  void YieldIfImpaired(const ReplicaSpec& spec, bool is_stuck, raft::RaftNode* node,
                        MonotonicTime now, absl::FunctionRef<void()> before);
   // Transfers to the preferred leader when that is due, which spreads leaders as the planner
   // intends. While that is unfit, a voter in a better region takes its place. It calls `before`
@@ -76,7 +79,10 @@ class LeadershipControl {
  private:
   // Returns the least impaired other voter that is up to date. Zero: there is none, or no node is
   // impaired.
-  [[nodiscard]] ReplicaId LeastImpaired(const ReplicaSpec& spec, const raft::RaftNode& node) const;
+  [[nodiscard]] ReplicaId LeastImpaired(const ReplicaSpec& spec, const raft::RaftNode& node,
+                                        std::span<const ReplicaId> except = {}) const;
+  // The same, but each voter in turn: the others may lack room to apply their logs too.
+  ReplicaId NextToTry(const ReplicaSpec& spec, const raft::RaftNode& node);
   // False: nobody can take over, or another transfer is under way.
   bool TransferToBestVoter(const ReplicaSpec& spec, raft::RaftNode* node, MonotonicTime now) const;
 
@@ -85,6 +91,7 @@ class LeadershipControl {
   const ImpairedNodes* const impaired_;
   MonotonicTime claims_until_;
   MonotonicTime next_yield_;
+  std::vector<ReplicaId> tried_;  // by NextToTry
   // The callers that wait for the current transfer.
   std::shared_ptr<void> handing_over_;
   std::shared_ptr<TransferRequest> transferring_;

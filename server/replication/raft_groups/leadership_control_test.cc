@@ -49,6 +49,18 @@ TEST_F(OfficeTest, SecondTransferDoesNotTakeThePlaceOfTheFirst) {
   EXPECT_TRUE(held.expired());
 }
 
+TEST_F(OfficeTest, StuckLeaderTriesEachVoterInTurn) {
+  impaired_[NodeId(2)].slow = true;
+  for (const uint64_t expected : {3U, 2U, 3U, 2U}) {
+    leadership_.YieldIfImpaired(spec_, /*is_stuck=*/true, &raft_.node(1), raft_.now(), [] {});
+    EXPECT_EQ(raft_.node(1).Status().transfer_target.value(), expected);
+    raft_.Pump(1);
+    raft_.network().clear();  // as a replica does that is stuck too
+    raft_.Run(2 * context_.options.election_timeout_min);
+    ASSERT_EQ(raft_.Leader(), 1U);
+  }
+}
+
 TEST_F(OfficeTest, LeaderYieldsOncePerDamage) {
   context_.damaged.Add(GroupId(8), {.replica = ReplicaId(80)});
   leadership_.YieldIfDamaged(spec_, &raft_.node(1), raft_.now());
