@@ -9,6 +9,7 @@
 #include <charconv>
 #include <fstream>
 #include <sstream>
+#include <utility>
 
 #include "server/runtime/proc_file.h"
 
@@ -135,7 +136,8 @@ void FlushThreadCache() {
 }
 
 void DisableThreadCache() {
-  if (bool enabled = false; mallctl != nullptr) {
+  thread_local bool is_done = false;
+  if (bool enabled = false; !std::exchange(is_done, true) && mallctl != nullptr) {
     mallctl("thread.tcache.enabled", nullptr, nullptr, &enabled, sizeof(enabled));
   }
 }

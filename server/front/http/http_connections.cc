@@ -149,7 +149,7 @@ void HttpConnections::ReceiveOf(uint64_t number) {
 }
 
 void HttpConnections::ServeOne(const Connection& connection) {
-  DisableThreadCache();  // or the pool's many idle threads would hold tens of MiB
+  DisableThreadCache();  // With caches, the pool's many idle threads would hold tens of MiB.
   const bool keeps = serve_(connection.get());
   // The answer ends only now that its request holds nothing, or a client that asks again at once
   // could be refused for what it has just finished.

@@ -126,11 +126,12 @@ absl::Status ErrorOfHead(const beast::error_code& error, const HttpHead& head,
     return InvalidField("head", "must have at most 256 headers");
   }
 #if BOOST_VERSION >= 108300
-  if (error == Error::multiple_content_length) {
-    return InvalidField("Content-Length", "must be one number");
-  }
+  const bool repeats_length = error == Error::multiple_content_length;
+#else
+  const bool repeats_length = false;  // It is reported as a bad one.
 #endif
-  if (error == Error::bad_content_length && head.Header("transfer-encoding") == nullptr) {
+  if (repeats_length ||
+      (error == Error::bad_content_length && head.Header("transfer-encoding") == nullptr)) {
     return InvalidField("Content-Length", "must be one number");
   }
   return error == Error::bad_content_length || error == Error::bad_transfer_encoding
