@@ -150,7 +150,9 @@ void Applier::Drain() {
 void Applier::Turn(std::vector<ApplyWork> work, raft::LogIndex prefetched) {
   for (ApplyWork& share : work) {
     if (const auto waiting = waiting_.find(share.replica->replica()); waiting != waiting_.end()) {
-      waiting->second.work.push_back(std::exchange(share, {}));
+      if (waiting->second.work.emplace_back(std::exchange(share, {})).refuses_waiting_reads) {
+        RefuseReads(waiting->second);
+      }
       continue;
     }
     if (share.snapshot != nullptr) {
@@ -223,6 +225,18 @@ void Applier::Resume(ReplicaId replica, raft::LogIndex prefetched) {
   if (waiting.removal) {
     RemoveAfterWork(replica, std::move(waiting.removal));
   }
+}
+
+void Applier::RefuseReads(Waiting& waiting) {
+  for (ApplyWork& work : waiting.work) {
+    for (std::shared_ptr<ReadRequest>& read : std::exchange(work.reads, {})) {
+      read->Refuse(NoRoomToApply());
+      FinishLate(work.replica->group(), work.replica->replica(), std::move(read), *work.worker);
+    }
+  }
+  std::erase_if(waiting.work, [](const ApplyWork& work) {
+    return work.entries.empty() && work.snapshot == nullptr;
+  });
 }
 
 void Applier::RetryForSpace(ReplicaId replica) {

@@ -81,6 +81,7 @@ class Applier : public std::enable_shared_from_this<Applier> {
   void Postpone(ApplyWork& work, ptrdiff_t entries, ptrdiff_t writes, bool for_space);
   void Resume(ReplicaId replica, raft::LogIndex prefetched);
   void RetryForSpace(ReplicaId replica);
+  static void RefuseReads(Waiting& waiting);
   void JoinNext();
   // Applies one entry to the batch, or quarantines the replica.
   std::optional<ReplicaState::Outcome> ApplyEntry(ReplicaState& replica, const raft::Entry& entry,

@@ -79,6 +79,7 @@ struct ApplyWork {
   // The requests for those of `entries` that were proposed here, in order. Several may share one.
   std::vector<std::shared_ptr<WriteRequest>> writes{};
   std::vector<std::shared_ptr<ReadRequest>> reads{};
+  bool refuses_waiting_reads = false;  // set alone, if the replica is stuck without room
   // Replaces the replica's data, before the entries are applied.
   std::shared_ptr<StagedSnapshot> snapshot{};
   // Set with entries or a snapshot: a local time by which the group time had reached theirs.

@@ -13,6 +13,7 @@
 namespace quorate {
 namespace {
 
+constexpr uint32_t kQueueFullDelayMs = 20;
 constexpr size_t kTimesBytesMax = 22;  // tag and varint of each
 // Limits the writes that share an entry. A larger entry would save little more.
 constexpr size_t kSharedEntryBytesMax = size_t{32} << 10;
@@ -55,6 +56,17 @@ Refusal ClosedForCutover() {
   return {
       .reason = kv::v1::REASON_NO_LEADER,
       .message = "the keyspace is switching to new partitions; `kvctl tasks` shows if it is stuck"};
+}
+
+Refusal NoRoomToApply() {
+  return {.reason = kv::v1::REASON_NO_LEADER,
+          .message = "this replica cannot apply its log, because its disk is full"};
+}
+
+Refusal QueueFull(std::string message) {
+  return {.reason = kv::v1::REASON_QUEUE_FULL,
+          .message = std::move(message),
+          .retry_delay_ms = kQueueFullDelayMs};
 }
 
 Refusal TooManyReads(uint32_t retry_delay_ms) {

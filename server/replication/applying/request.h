@@ -38,6 +38,10 @@ struct Refusal {
 [[nodiscard]] Refusal Quarantined(std::string_view fault);
 // Returns the refusal of a replica that is fenced or unopened. All clients retry its reason.
 [[nodiscard]] Refusal ClosedForCutover();
+// Returns the refusal of a read that would wait until its replica has room to apply its log. All
+// clients retry its reason, and another replica may serve them.
+[[nodiscard]] Refusal NoRoomToApply();
+[[nodiscard]] Refusal QueueFull(std::string message);
 [[nodiscard]] Refusal TooManyReads(uint32_t retry_delay_ms);
 
 // The answer to a write whose request id may have left the deduplication table.

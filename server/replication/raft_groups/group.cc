@@ -17,7 +17,6 @@
 namespace quorate {
 namespace {
 
-constexpr uint32_t kQueueFullDelayMs = 20;
 constexpr uint32_t kLogFullDelayMs = 1000;
 constexpr int kTicksBetweenLogChecks = 40;
 constexpr int kTicksBetweenMembershipChecks = 4;
@@ -38,12 +37,6 @@ raft::RaftConfig ConfigOf(const HostContext& context, const ReplicaSpec& spec) {
   config.quiet_after = context.options.quiet_after;
   config.commit_rides_along = true;
   return config;
-}
-
-Refusal QueueFull(std::string message) {
-  return {.reason = kv::v1::REASON_QUEUE_FULL,
-          .message = std::move(message),
-          .retry_delay_ms = kQueueFullDelayMs};
 }
 
 }  // namespace
@@ -138,8 +131,7 @@ void Group::Tick(MonotonicTime now) {
       }
     }
     leadership_.YieldIfDamaged(spec_, &node_, now);
-    const bool is_stuck = awaits_space_ && context_->space->state().level >= DiskLevel::kFull;
-    leadership_.YieldIfImpaired(spec_, is_stuck, &node_, now, [&] { LogTime(now); });
+    leadership_.YieldIfImpaired(spec_, IsStuck(now), &node_, now, [&] { LogTime(now); });
     leadership_.ReturnToPreferred(spec_, &node_, now, [&] { LogTime(now); });
   }
   if (ticks_ % kTicksBetweenLogChecks == 0) {
@@ -230,10 +222,8 @@ void Group::ProposeGathered(MonotonicTime now) {
     status = ProposeWrite(first, now).status();
   }
   if (!status.ok()) {
-    const bool handing_over = absl::IsUnavailable(status);
-    refusal = {.reason = handing_over ? kv::v1::REASON_NO_LEADER : kv::v1::REASON_QUEUE_FULL,
-               .message = std::string(status.message()),
-               .retry_delay_ms = kQueueFullDelayMs};
+    refusal = QueueFull(std::string(status.message()));  // or else it is handing over
+    refusal->reason = absl::IsUnavailable(status) ? kv::v1::REASON_NO_LEADER : refusal->reason;
   }
   for (const std::shared_ptr<WriteRequest>& write : writes) {
     if (refusal) {
@@ -251,15 +241,8 @@ void Group::ProposeGathered(MonotonicTime now) {
   }
 }
 
-std::optional<Refusal> Group::WhyNoMoreReads() const {
-  if (!reads_.IsFull()) {
-    return std::nullopt;
-  }
-  return QueueFull(fmt::format("{} reads are pending in this partition", reads_.size()));
-}
-
 void Group::ReadApplied(std::shared_ptr<ReadRequest> request) {
-  auto refusal = fault_.empty() ? WhyNoMoreReads() : WhyNotServed();
+  auto refusal = fault_.empty() ? reads_.WhyNoMore() : WhyNotServed();
   // A new replica must not report keys as absent just because it has not received them.
   if (AwaitsFirstData(spec_, node_.configuration(), /*has_applied=*/!handed_over_.IsZero())) {
     refusal = Refusal{.reason = kv::v1::REASON_NO_LEADER,
@@ -278,7 +261,7 @@ void Group::Read(std::shared_ptr<ReadRequest> request, MonotonicTime now) {
     return;
   }
   node_.Wake(now);
-  if (auto refusal = WhyNotServed(); refusal || (refusal = WhyNoMoreReads())) {
+  if (auto refusal = WhyNotServed(); refusal || (refusal = reads_.WhyNoMore())) {
     request->Refuse(*refusal);
     return;
   }
@@ -354,7 +337,8 @@ void Group::OnApplied(AppliedNotice notice, MonotonicTime now) {
   times_.Applied(notice.last_stamp);
   if (!notice.index.IsZero()) {  // zero: the notice comes from FinishLate
     // Between its attempts, the entry may wait for the readers instead.
-    awaits_space_ = notice.awaits_space || (awaits_space_ && notice.index == applied_);
+    const bool awaits = notice.awaits_space || (awaits_space_ && notice.index == applied_);
+    awaits_space_ = awaits ? std::optional(awaits_space_.value_or(now)) : std::nullopt;
     applied_ = notice.index;
     before_chunks_ = notice.before_chunks;
     expiry_.OnApplied({.index = notice.index, .due_at = notice.due_at, .due_left = notice.due_left},
@@ -546,7 +530,10 @@ void Group::TakeConfirmedReads(const raft::Ready& ready) {
 }
 
 void Group::EmitReads(MonotonicTime now, TurnOutput* out) {
-  if (auto reads = reads_.TakeServable(handed_over_, now); !reads.empty()) {
+  if (reads_.size() > 0 && IsStuck(now)) {
+    reads_.RefuseAll(NoRoomToApply());
+    out->applies.push_back({.replica = state_, .worker = worker_, .refuses_waiting_reads = true});
+  } else if (auto reads = reads_.TakeServable(handed_over_, now); !reads.empty()) {
     out->applies.push_back({.replica = state_, .worker = worker_, .reads = std::move(reads)});
   }
 }

@@ -119,6 +119,7 @@ class Group : public std::enable_shared_from_this<Group> {
   [[nodiscard]] bool MustStayAwake() const;
   // These keep the disk from filling (group_space.cc).
   void TruncateLog(raft::RaftStatus status, MonotonicTime now);
+  [[nodiscard]] bool IsStuck(MonotonicTime now) const;
   void CountUnapplied();
   void CountRecentValues(WriteRequest& write, MonotonicTime now);
   [[nodiscard]] bool IsExhausted(NodeId node) const;
@@ -132,7 +133,6 @@ class Group : public std::enable_shared_from_this<Group> {
   // These return why a request cannot be served here now, or nullopt if it can.
   [[nodiscard]] std::optional<Refusal> WhyNotServed() const;
   [[nodiscard]] std::optional<Refusal> WhyNotWritten(const WriteRequest& write) const;
-  [[nodiscard]] std::optional<Refusal> WhyNoMoreReads() const;
   void ReadApplied(std::shared_ptr<ReadRequest> request);
   // Makes `blocked` wait, and starts again the requests whose locks are gone (group_locks.cc).
   void AwaitLocks(std::vector<BlockedRequest> blocked, MonotonicTime now);
@@ -204,7 +204,7 @@ class Group : public std::enable_shared_from_this<Group> {
   raft::LogIndex applied_ = handed_over_;
   DiskSpace::Unapplied unapplied_;
   RecentValues recent_values_{context_, spec_.group};
-  bool awaits_space_ = false;                    // AppliedNotice::awaits_space
+  std::optional<MonotonicTime> awaits_space_;    // since when; see AppliedNotice::awaits_space
   std::optional<raft::LogIndex> before_chunks_;  // see ReplicaState::IndexBeforeChunks
 };
 

@@ -20,6 +20,8 @@ namespace {
 
 using Use = DiskSpace::Use;
 
+// A shorter wait for room to apply an entry may only be one for the next measurement.
+constexpr Duration kStuckAfter = std::chrono::milliseconds(500);
 constexpr uint32_t kWritesUnderWayDelayMs = 20;
 // Truncating a shorter log would not be worth the flush that it needs.
 constexpr uint64_t kKeptLogBytesMin = uint64_t{16} << 10;
@@ -176,6 +178,10 @@ Refusal SlowedForFullDisks(std::string_view what) {
           .field = kDiskQuota};
 }
 
+bool HasOtherMembers(const ReplicaSpec& spec) {
+  return spec.members.size() > (spec.IsReadReplica(spec.self) ? 0 : 1);
+}
+
 Refusal LeaderStillApplies() {
   return {.reason = kv::v1::REASON_NO_LEADER,
           .message = "the new leader is still applying earlier writes",
@@ -214,6 +220,12 @@ void Group::AgeChangesIfSpaceIsShort(MonotonicTime now) {
 bool Group::IsExhausted(NodeId node) const {
   return !spec_.group.IsZero() &&
          ImpairmentOf(*impaired_, node).disk.level == DiskLevel::kExhausted;
+}
+
+// Returns whether this replica has long lacked room to apply its log, so that another should serve.
+bool Group::IsStuck(MonotonicTime now) const {
+  return awaits_space_ && now - *awaits_space_ >= kStuckAfter && HasOtherMembers(spec_) &&
+         context_->space->state().level >= DiskLevel::kFull;
 }
 
 // A committed entry cannot be refused, however late it is applied.

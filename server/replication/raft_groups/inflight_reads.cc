@@ -3,7 +3,16 @@
 #include <iterator>
 #include <utility>
 
+#include "fmt/format.h"
+
 namespace quorate {
+
+std::optional<Refusal> InflightReads::WhyNoMore() const {
+  if (open_ < kOpenMax) {
+    return std::nullopt;
+  }
+  return QueueFull(fmt::format("{} reads are pending in this partition", open_));
+}
 
 void InflightReads::Accept(const std::shared_ptr<ReadRequest>& read) {
   deadlines_->Add(read);

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <optional>
 #include <vector>
 
 #include "raft/types.h"
@@ -26,7 +27,8 @@ class InflightReads {
 
   // Counts unfinished reads, including those handed to the apply loop.
   [[nodiscard]] size_t size() const { return open_; }
-  [[nodiscard]] bool IsFull() const { return open_ >= kOpenMax; }
+  // Returns the refusal of a further read, if there are too many.
+  [[nodiscard]] std::optional<Refusal> WhyNoMore() const;
 
   // Accepts a read that needs a ReadIndex round.
   void Gather(std::shared_ptr<ReadRequest> read);

@@ -158,10 +158,12 @@ ReplicaId LeadershipControl::LeastImpaired(const ReplicaSpec& spec, const raft::
 }
 
 ReplicaId LeadershipControl::NextToTry(const ReplicaSpec& spec, const raft::RaftNode& node) {
-  if (LeastImpaired(spec, node, tried_).IsZero()) {
+  ReplicaId next = LeastImpaired(spec, node, tried_);
+  if (next.IsZero()) {
     tried_.clear();
+    next = LeastImpaired(spec, node);
   }
-  return tried_.emplace_back(LeastImpaired(spec, node, tried_));
+  return tried_.emplace_back(next);
 }
 
 bool LeadershipControl::TransferToBestVoter(const ReplicaSpec& spec, raft::RaftNode* node,
@@ -179,13 +181,17 @@ void LeadershipControl::YieldIfImpaired(const ReplicaSpec& spec, bool is_stuck,
                                         absl::FunctionRef<void()> before) {
   const Duration timeout = context_->options.election_timeout_min;
   const Duration pause = kTimeoutsBetweenYields * timeout;
+  if (!is_stuck) {
+    tried_.clear();
+  }
   if (!Leads(*node)) {
     // Whoever hands over to an impaired node may be about to stop, and must not get the lead back.
     next_yield_ = std::max(next_yield_, now + (pause / 2));
     return;
   }
   if (now < next_yield_ || impaired_->empty() ||
-      !(is_stuck || HasBetterLeader(spec, node->configuration(), *impaired_))) {
+      !(is_stuck ? node->Status().transfer_target.IsZero()
+                 : HasBetterLeader(spec, node->configuration(), *impaired_))) {
     return;
   }
   if (const ReplicaId best = is_stuck ? NextToTry(spec, *node) : LeastImpaired(spec, *node);

@@ -60,8 +60,7 @@ class LeadershipControl {
   // damage do not pass leadership around forever.
   void YieldIfDamaged(const ReplicaSpec& spec, raft::RaftNode* node, MonotonicTime now);
   // Hands over to a voter on a less impaired node, or on any live one if this replica is stuck
-  // without room to apply its log. That needs a full disk: on others, a replica only waits for the
-  // next measurement. `before` is as below.
+  // without room to apply its log. `before` is as below.
   void YieldIfImpaired(const ReplicaSpec& spec, bool is_stuck, raft::RaftNode* node,
                        MonotonicTime now, absl::FunctionRef<void()> before);
   // Transfers to the preferred leader when that is due, which spreads leaders as the planner

@@ -61,6 +61,18 @@ TEST_F(OfficeTest, StuckLeaderTriesEachVoterInTurn) {
   }
 }
 
+TEST_F(OfficeTest, LeaderThatIsStuckAgainBeginsWithTheBestVoter) {
+  impaired_[NodeId(2)].slow = true;
+  for (int time = 0; time < 2; ++time) {
+    leadership_.YieldIfImpaired(spec_, /*is_stuck=*/true, &raft_.node(1), raft_.now(), [] {});
+    EXPECT_EQ(raft_.node(1).Status().transfer_target.value(), 3U);
+    raft_.Pump(1);
+    raft_.network().clear();
+    raft_.Run(2 * context_.options.election_timeout_min);
+    leadership_.YieldIfImpaired(spec_, /*is_stuck=*/false, &raft_.node(1), raft_.now(), [] {});
+  }
+}
+
 TEST_F(OfficeTest, LeaderYieldsOncePerDamage) {
   context_.damaged.Add(GroupId(8), {.replica = ReplicaId(80)});
   leadership_.YieldIfDamaged(spec_, &raft_.node(1), raft_.now());

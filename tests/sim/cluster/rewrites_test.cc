@@ -261,13 +261,13 @@ TEST_P(RewriteTest, ReadsThatAreStoredForRetriesAreRefusedOnFullDisks) {
 // Only node 3 lacks the room, so the touches are committed.
 class RewriteOnFollowerTest : public RewriteTest {
  protected:
-  RewriteOnFollowerTest() {
+  explicit RewriteOnFollowerTest(Duration after_touches = kSecond) {
     Disk(1).SetSize(8 * kDiskBytes);
     Disk(2).SetSize(8 * kDiskBytes);
     LeaveFree(2 << 20, /*first_machine=*/3);
     scheduler_.RunFor(20 * kSecond);  // the leaders write no more entries to drop old changes
     EXPECT_TRUE(TouchAll().ok());
-    scheduler_.RunFor(kSecond);
+    scheduler_.RunFor(after_touches);
   }
 };
 
@@ -322,6 +322,28 @@ TEST_P(RewriteOnFollowerTest, APurgeDoesNotWaitForRoom) {
   ASSERT_TRUE(Send(drop).ok());
   scheduler_.RunFor(10 * kSecond);
   EXPECT_GT(Disk(3).FreeBytes(), kKeys * kValueBytes);
+}
+
+class ReadBehindRewriteTest : public RewriteOnFollowerTest {
+ protected:
+  ReadBehindRewriteTest() : RewriteOnFollowerTest(/*after_touches=*/2 * kBriefly) {}
+
+  void ExpectPromptReads(client::ReadMode mode) {
+    for (int key = 16; key < 32; ++key) {
+      SimClient user(&scheduler_, &network_, &cluster_, "user", {SimCluster::AddressOf(3)}, key);
+      const MonotonicTime began = scheduler_.Now();
+      const auto read = Await<client::GetResult>(
+          [&](auto done) { user.core().Get(kExpiring, KeyOf(key), {.read = mode}, done); });
+      EXPECT_TRUE(read.ok()) << read.status;
+      EXPECT_LT(scheduler_.Now() - began, 8 * kBriefly);
+    }
+  }
+};
+
+TEST_P(ReadBehindRewriteTest, AnotherReplicaServesIt) {
+  ExpectPromptReads(client::ReadMode::kAny);  // the first has reached the apply loop
+  ExpectSmallWritesToGoOn();                  // node 3 takes none of these entries
+  ExpectPromptReads(client::ReadMode::kBounded);
 }
 
 using SiblingRewriteTest = FillingDiskTest;
@@ -398,6 +420,8 @@ TEST_F(ResolveOnFullDiskTest, TouchesOfAPreparedValueCount) {
 }
 
 INSTANTIATE_TEST_SUITE_P(Raft, RewriteTest, ::testing::Values(client::Replication::kRaft));
+INSTANTIATE_TEST_SUITE_P(Raft, ReadBehindRewriteTest,
+                         ::testing::Values(client::Replication::kRaft));
 INSTANTIATE_TEST_SUITE_P(Raft, RewriteOnFollowerTest,
                          ::testing::Values(client::Replication::kRaft));
 
