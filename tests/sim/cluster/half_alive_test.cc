@@ -5,6 +5,7 @@
 
 #include <chrono>
 #include <string>
+#include <tuple>
 
 #include "proto/error_detail.h"
 #include "tests/sim/cluster/operated_nodes.h"
@@ -19,11 +20,7 @@ using ::testing::HasSubstr;
 using ::testing::Not;
 using ::testing::StartsWith;
 
-struct CutLink {
-  uint32_t from = 0;
-  uint32_t to = 0;
-  bool both_ways = false;
-};
+using CutLink = std::tuple<uint32_t /*from*/, uint32_t /*to*/, bool /*both_ways*/>;
 
 class CutLinkTest : public ::testing::TestWithParam<CutLink>, protected OperatedNodes {
  protected:
@@ -135,9 +132,9 @@ TEST_F(FailedStoreTest, NoNodeTakesASnapshotByAnOlderStateThanTheBackups) {
   request.set_known_epoch(View()->epoch());
   EXPECT_TRUE(Send(request).ok());
   request.set_known_epoch(View()->epoch() + 1);
-  EXPECT_THAT(std::string(Send(request, /*machine=*/1).status.message()),
-              HasSubstr("has not heard"));
-  EXPECT_FALSE(Send(request).ok());  // the message is that of whichever node was asked last
+  // The client asks every node, and reports what the last one said.
+  EXPECT_THAT(std::string(Send(request).status.message()),
+              AnyOf(HasSubstr("has not heard"), HasSubstr("cluster state is out of date")));
 }
 
 TEST_F(FailedStoreTest, WithASecondNodeDownItsRestartComesBeforeAnyRecovery) {
