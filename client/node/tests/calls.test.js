@@ -76,10 +76,14 @@ testKeys("a transaction drops no write in silence", async (keys, client) => {
   const ended = await client.transaction((transaction) => transaction);
   for (const name of ["get", "put", "delete", "increment"])
     await assert.rejects(async () => ended[name](keys, "n", 1), /function has returned/);
+  let forgotten;
   await assert.rejects(
-    client.transaction((transaction) => void transaction.increment(keys, "n")),
+    client.transaction((transaction) => {
+      forgotten = transaction.increment(keys, "n");
+    }),
     /must await/,
   );
+  await forgotten; // or closing the client could reject it, with nobody to catch that
   assert.equal(await keys.get("n"), null);
 });
 
