@@ -31,9 +31,15 @@ _DRAIN_SECONDS, _DRAIN_SECONDS_UNREPEATABLE = 0.3, 2
 _SHUTDOWN_SECONDS, _SHUTDOWN_SECONDS_MIN = 2, 0.05
 _CHECK_SECONDS = 0.001
 _GRPC_THREADS = (b"grpc_global_tim", b"grpc_shutdown", b"event_engine", b"lifeguard", b"timer_manager")
-# These versions keep their epoll instance after a shutdown, so parent and children would take each other's events.
-_NEEDS_POLL = [int(part) for part in grpc.__version__.split(".")[:2]] < [1, 59]
-_POLL_VARIABLE = "GRPC_POLL_STRATEGY"
+_GRPC_VERSION = [int(part) for part in grpc.__version__.split(".")[:2]]
+# These variables are set while gRPC starts, unless the program has set them.
+_SETTINGS: dict[str, str] = {}
+if _GRPC_VERSION < [1, 59]:
+    # They keep their epoll instance after a shutdown, so parent and children would take each other's events.
+    _SETTINGS["GRPC_POLL_STRATEGY"] = "poll"
+if _GRPC_VERSION == [1, 51]:
+    # Debian 13's build has this experiment on. While gRPC runs, a fork would wait forever for its polling thread.
+    _SETTINGS["GRPC_EXPERIMENTS"] = "-posix_event_engine_enable_polling"
 
 _open: set["weakref.ref[Channel]"] = set()
 unrepeatable_writes: set[object] = set()
@@ -57,14 +63,14 @@ class Channel:
         if has_greenlets():  # gRPC waits for each channel in a thread of gevent's pool
             reserve_threads(len(_open))
         token = self.begin()
-        if chooses_poll := _NEEDS_POLL and not _runs_in and _POLL_VARIABLE not in os.environ:
-            os.environ[_POLL_VARIABLE] = "poll"
+        settings = {name: value for name, value in _SETTINGS.items() if not _runs_in and name not in os.environ}
+        os.environ.update(settings)
         _runs_in = os.getpid()
         try:
             self._channel = connect()
         finally:
-            if chooses_poll:
-                os.environ.pop(_POLL_VARIABLE, None)
+            for name in settings:
+                os.environ.pop(name, None)
             self.end(token)
 
     def begin(self) -> object:
