@@ -112,11 +112,18 @@ void RingWorkload::Settle() {
 }
 
 void RingWorkload::JudgePlacements() {
-  client_->core().GetClusterState({}, [this](const client::ClusterStateResult& result) {
+  const uint64_t newest = context_.cluster->NewestView()->epoch();
+  client_->core().GetClusterState({}, [this, newest](const client::ClusterStateResult& result) {
+    if (result.state.epoch < newest) {  // a node that has just restarted may have answered
+      Trace(fmt::format("epoch {} is older than {}", result.state.epoch, newest));
+      context_.scheduler->After(std::chrono::milliseconds(500), "ring waits", kNoNode,
+                                [this] { JudgePlacements(); });
+      return;
+    }
     --under_way_;
     for (const client::KeyspaceInfo& keyspace : result.state.keyspaces) {
       for (const client::Partition& partition : keyspace.partitions) {
-        // The node that answers may not have heard yet that the last move has ended.
+        // Another move may have begun meanwhile.
         const size_t replicas =
             (partition.coming.empty() ? partition.replicas : partition.coming).size();
         if (replicas != keyspace.policy.replicas) {
