@@ -25,6 +25,8 @@ constexpr Duration kStepMargin = std::chrono::milliseconds(20);
 // No attempt starts later than this. The client then retries, perhaps at another node.
 constexpr Duration kAttemptsTime = LeaderSearch::kTimeMax;
 constexpr Backoff kAttemptBackoff{std::chrono::milliseconds(1), std::chrono::milliseconds(32)};
+// A refused attempt still writes prepares and releases, so quick retries would keep queues full.
+constexpr Backoff kFullQueueBackoff{std::chrono::milliseconds(20), std::chrono::milliseconds(640)};
 constexpr uint32_t kConflictDelayMs = 20;
 constexpr Duration kMarkPause = std::chrono::milliseconds(20);
 
@@ -138,7 +140,7 @@ Coroutine<> TransactionCoordinator::Coordinate(std::shared_ptr<Call> call) {
   call->began_us = BeganUs(call->plan);
   absl::StatusOr<WriteAnswer> answer;
   call->place.rank = {call->began_us, ++last_number_};
-  for (int round = 0;; ++round) {
+  for (int round = 0, full_queues = 0;; ++round) {
     if (!queue_.empty()) {
       CO_TRY(AwaitTurn(call, queued_until));
     }
@@ -153,7 +155,10 @@ Coroutine<> TransactionCoordinator::Coordinate(std::shared_ptr<Call> call) {
     } else {
       queue_.Leave(&call->place);
     }
-    const MonotonicTime next = parts_.clock->Now() + kAttemptBackoff.JitteredDelay(round, random_);
+    const MonotonicTime next =
+        parts_.clock->Now() + (ReasonOf(answer.status()) == kv::v1::REASON_QUEUE_FULL
+                                   ? kFullQueueBackoff.JitteredDelay(full_queues++, random_)
+                                   : kAttemptBackoff.JitteredDelay(round, random_));
     if (answer.ok() || call->may_commit || next >= until ||
         ReasonOf(answer.status()) == kv::v1::REASON_QUOTA_EXCEEDED) {
       break;

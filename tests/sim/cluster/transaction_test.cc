@@ -394,5 +394,28 @@ TEST_F(TransactionTest, PurgingALostPrimaryReleasesItsLocks) {
   EXPECT_EQ(purge().response.keyspace_ids_size(), 0);
 }
 
+class TransactionOverloadTest : public ::testing::Test, protected WholeNodes {
+ protected:
+  TransactionOverloadTest() : WholeNodes(/*seed=*/77, /*nodes=*/3) {
+    cluster_.replication().pending_writes_max = 3;
+    Found("wide", 8);
+  }
+};
+
+TEST_F(TransactionOverloadTest, RetriesDoNotKeepTheQueuesFull) {
+  constexpr int kTransactions = 400;
+  int done = 0;
+  for (int i = 0; i < kTransactions; ++i) {
+    std::vector<client::TransactionStep> steps;
+    for (int key = 8 * i; key < 8 * (i + 1); ++key) {
+      steps.push_back({"wide", {.kind = client::BatchOperation::Kind::kGet, .key = KeyOf(key)}});
+    }
+    client_.core().Transact(steps, {.timeout = std::chrono::seconds(5)},
+                            [&done](const auto& result) { done += result.ok() ? 1 : 0; });
+  }
+  scheduler_.RunFor(std::chrono::seconds(6));
+  EXPECT_EQ(done, kTransactions);
+}
+
 }  // namespace
 }  // namespace quorate::sim
