@@ -258,16 +258,22 @@ TEST_P(RewriteTest, ReadsThatAreStoredForRetriesAreRefusedOnFullDisks) {
   ExpectSmallWritesToGoOn();
 }
 
-// Only node 3 lacks the room, so the touches are committed.
-class RewriteOnFollowerTest : public RewriteTest {
+// Only node 3 lacks the room, so touches are committed.
+class ShortFollowerTest : public RewriteTest {
  protected:
-  explicit RewriteOnFollowerTest(Duration after_touches = kSecond) {
+  ShortFollowerTest() {
     Disk(1).SetSize(8 * kDiskBytes);
     Disk(2).SetSize(8 * kDiskBytes);
     LeaveFree(2 << 20, /*first_machine=*/3);
     scheduler_.RunFor(20 * kSecond);  // the leaders write no more entries to drop old changes
+  }
+};
+
+class RewriteOnFollowerTest : public ShortFollowerTest {
+ protected:
+  RewriteOnFollowerTest() {
     EXPECT_TRUE(TouchAll().ok());
-    scheduler_.RunFor(after_touches);
+    scheduler_.RunFor(kSecond);
   }
 };
 
@@ -324,16 +330,15 @@ TEST_P(RewriteOnFollowerTest, APurgeDoesNotWaitForRoom) {
   EXPECT_GT(Disk(3).FreeBytes(), kKeys * kValueBytes);
 }
 
-class ReadBehindRewriteTest : public RewriteOnFollowerTest {
+class ReadBehindRewriteTest : public ShortFollowerTest {
  protected:
-  ReadBehindRewriteTest() : RewriteOnFollowerTest(/*after_touches=*/2 * kBriefly) {}
-
-  void ExpectPromptReads(client::ReadMode mode) {
-    for (int key = 16; key < 32; ++key) {
-      SimClient user(&scheduler_, &network_, &cluster_, "user", {SimCluster::AddressOf(3)}, key);
+  void ExpectPromptReads(const std::string& keyspace, const std::string& key,
+                         client::ReadMode mode) {
+    for (uint64_t seed = 1; seed <= 16; ++seed) {
+      SimClient user(&scheduler_, &network_, &cluster_, "user", {SimCluster::AddressOf(3)}, seed);
       const MonotonicTime began = scheduler_.Now();
       const auto read = Await<client::GetResult>(
-          [&](auto done) { user.core().Get(kExpiring, KeyOf(key), {.read = mode}, done); });
+          [&](auto done) { user.core().Get(keyspace, key, {.read = mode}, done); });
       EXPECT_TRUE(read.ok()) << read.status;
       EXPECT_LT(scheduler_.Now() - began, 8 * kBriefly);
     }
@@ -341,9 +346,28 @@ class ReadBehindRewriteTest : public RewriteOnFollowerTest {
 };
 
 TEST_P(ReadBehindRewriteTest, AnotherReplicaServesIt) {
-  ExpectPromptReads(client::ReadMode::kAny);  // the first has reached the apply loop
-  ExpectSmallWritesToGoOn();                  // node 3 takes none of these entries
-  ExpectPromptReads(client::ReadMode::kBounded);
+  ASSERT_TRUE(TouchAll().ok());
+  scheduler_.RunFor(2 * kBriefly);
+  ExpectPromptReads(kExpiring, KeyOf(20), client::ReadMode::kAny);  // one reaches the apply loop
+  ExpectSmallWritesToGoOn();  // node 3 takes none of these entries
+  ExpectPromptReads(kExpiring, KeyOf(20), client::ReadMode::kBounded);
+}
+
+TEST_P(ReadBehindRewriteTest, AlsoIfEachAttemptJoinsChunksFirst) {
+  cluster_.replication().chunks = {.whole_bytes_max = 1024, .chunk_bytes = 1024};
+  CrashAll(CrashKind::kProcess);
+  StartAll();
+  scheduler_.RunFor(20 * kSecond);
+  client::BatchOperations steps;
+  steps.Put("new", std::string(kValueBytes, 'v'));
+  const auto batch = Await<client::BatchResult>([&](auto done) {
+    client_.core().Batch("config", TouchesOf("new", steps), {.timeout = 5 * kSecond}, done);
+  });
+  ASSERT_TRUE(batch.ok()) << batch.status;
+  for (int time = 0; time < 4; ++time) {
+    scheduler_.RunFor(2 * kBriefly);
+    ExpectPromptReads("config", KeyOf(0), client::ReadMode::kAny);
+  }
 }
 
 using SiblingRewriteTest = FillingDiskTest;
