@@ -35,6 +35,7 @@ constexpr size_t kFloodRefusedBytesMin = size_t{512} << 10;
 constexpr size_t kFloodDelayStepMs = 2500;
 constexpr int kFloodGenerationsMax = 3;
 constexpr Duration kPressedFor = milliseconds(2000);
+constexpr Duration kUndisturbedAfter = milliseconds(10000);
 // Bulk work that disturbs nobody may take this long before it is held back.
 constexpr Duration kBulkLatencyTarget = milliseconds(200);
 // A request that is some generations old stops counting: it waits for a lock or a lost majority.
@@ -293,8 +294,14 @@ void AdmissionWindow::Adjust(MonotonicTime now) {
               .pressed_until = is_pressed ? now + kPressedFor : share->pressed_until,
               .has_shrunk = shrinks};
   };
-  delays_until_ = state.SlowsBulkWork() ? now + kPressedFor : delays_until_;
   resize(&bulk_, state.SlowsBulkWork() || is_late(bulk_, kBulkLatencyTarget));
+  if (state.SlowsBulkWork()) {
+    // A share that grew while it disturbed nobody says nothing of what small requests can bear.
+    if (now - delays_until_ > kUndisturbedAfter && now < bulk_.pressed_until) {
+      bulk_.bytes = kShareBytesMin;
+    }
+    delays_until_ = now + kPressedFor;
+  }
   resize(&small_, is_late(small_, Pressure::kTarget));
   if (now - generation_began_ >= kGenerationTime) {
     generation_began_ = now;

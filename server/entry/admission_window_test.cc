@@ -119,14 +119,28 @@ TEST_F(AdmissionWindowTest, BulkWorkYieldsBeforeSmallRequestsDo) {
   EXPECT_LE(done, 20);
 }
 
-TEST_F(AdmissionWindowTest, BulkWorkYieldsQuicklyWhenSmallRequestsBegin) {
+TEST_F(AdmissionWindowTest, BulkWorkYieldsQuicklyWhenSmallRequestsReturn) {
   Sender bulk{.request = {.keyspace = "import", .kind = Kind::kBulk, .cost = 128 << 10}};
+  Flood(6, std::chrono::milliseconds(15));
+  Finish(&flood_);
+  time_.RunFor(std::chrono::seconds(5));
   for (int step = 0; step < 12; ++step) {
     Finish(&bulk);
     Send(&bulk, 32);
     Flood(1, std::chrono::milliseconds(15));
   }
   EXPECT_EQ(bulk.inflight.size(), 1);
+}
+
+TEST_F(AdmissionWindowTest, BulkWorkThatLongDisturbedNobodyYieldsAtOnce) {
+  Sender bulk{.request = {.keyspace = "import", .kind = Kind::kBulk, .cost = 128 << 10}};
+  time_.RunFor(std::chrono::minutes(1));
+  for (int step = 0; step < 5; ++step) {
+    Finish(&bulk);
+    Send(&bulk, 32);
+    Flood(1, std::chrono::milliseconds(15));
+  }
+  EXPECT_LE(bulk.inflight.size(), 4);
 }
 
 TEST_F(AdmissionWindowTest, ALaterPageOfAScanIsNeverRefused) {
