@@ -32,7 +32,7 @@ _SHUTDOWN_SECONDS, _SHUTDOWN_SECONDS_MIN = 2, 0.05
 _CHECK_SECONDS = 0.001
 _GRPC_THREADS = (b"grpc_global_tim", b"grpc_shutdown", b"event_engine", b"lifeguard", b"timer_manager")
 _GRPC_VERSION = [int(part) for part in grpc.__version__.split(".")[:2]]
-# These variables are set while gRPC starts, unless the program has set them.
+# These variables hold lists. While gRPC starts, the library adds to what the program has set.
 _SETTINGS: dict[str, str] = {}
 if _GRPC_VERSION < [1, 59]:
     # They keep their epoll instance after a shutdown, so parent and children would take each other's events.
@@ -63,14 +63,18 @@ class Channel:
         if has_greenlets():  # gRPC waits for each channel in a thread of gevent's pool
             reserve_threads(len(_open))
         token = self.begin()
-        settings = {name: value for name, value in _SETTINGS.items() if not _runs_in and name not in os.environ}
-        os.environ.update(settings)
+        before = {} if _runs_in else {name: os.environ.get(name) for name in _SETTINGS}
+        for name, own in before.items():
+            os.environ[name] = f"{own},{_SETTINGS[name]}" if own else _SETTINGS[name]
         _runs_in = os.getpid()
         try:
             self._channel = connect()
         finally:
-            for name in settings:
-                os.environ.pop(name, None)
+            for name, own in before.items():
+                if own is None:
+                    os.environ.pop(name, None)
+                else:
+                    os.environ[name] = own
             self.end(token)
 
     def begin(self) -> object:
