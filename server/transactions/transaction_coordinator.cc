@@ -44,6 +44,11 @@ absl::Status AsNotDone(const absl::Status& error) {
 
 bool IsConflict(const absl::Status& status) { return ReasonOf(status) == kv::v1::REASON_CONFLICT; }
 
+bool IsFullQueue(const absl::Status& status) {
+  return ReasonOf(status) == kv::v1::REASON_QUEUE_FULL ||
+         ReasonOf(status) == kv::v1::REASON_LOG_FULL;
+}
+
 Counter& TransactionsCounter(MetricsRegistry* metrics, const char* result) {
   return metrics
       ->CounterFamily({.name = "quorate_transactions_total",
@@ -156,7 +161,7 @@ Coroutine<> TransactionCoordinator::Coordinate(std::shared_ptr<Call> call) {
       queue_.Leave(&call->place);
     }
     const MonotonicTime next =
-        parts_.clock->Now() + (ReasonOf(answer.status()) == kv::v1::REASON_QUEUE_FULL
+        parts_.clock->Now() + (IsFullQueue(answer.status())
                                    ? kFullQueueBackoff.JitteredDelay(full_queues++, random_)
                                    : kAttemptBackoff.JitteredDelay(round, random_));
     if (answer.ok() || call->may_commit || next >= until ||

@@ -155,6 +155,10 @@ void Applier::Turn(std::vector<ApplyWork> work, raft::LogIndex prefetched) {
       }
       continue;
     }
+    if (share.refuses_waiting_reads) {
+      share = {};  // A notice would only make the worker ask again.
+      continue;
+    }
     if (share.snapshot != nullptr) {
       InstallSnapshot(share);
     }

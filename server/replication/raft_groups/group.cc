@@ -337,8 +337,8 @@ void Group::OnApplied(AppliedNotice notice, MonotonicTime now) {
   times_.Applied(notice.last_stamp);
   if (!notice.index.IsZero()) {  // zero: the notice comes from FinishLate
     // Between its attempts, the entry may wait for the readers instead.
-    const bool awaits = notice.awaits_space || (awaits_space_ && notice.index == applied_);
-    awaits_space_ = awaits ? std::optional(awaits_space_.value_or(now)) : std::nullopt;
+    const auto since = notice.index == applied_ ? awaits_space_ : std::nullopt;
+    awaits_space_ = notice.awaits_space ? since.value_or(now) : since;
     applied_ = notice.index;
     before_chunks_ = notice.before_chunks;
     expiry_.OnApplied({.index = notice.index, .due_at = notice.due_at, .due_left = notice.due_left},
