@@ -147,16 +147,22 @@ void Applier::Drain() {
   gate_.Run([&] { Turn(std::move(work), raft::LogIndex()); });
 }
 
+bool Applier::SetAside(ApplyWork& work) {
+  const auto waiting = waiting_.find(work.replica->replica());
+  if (work.refuses_waiting_reads) {
+    work = {};  // A notice would only make the worker ask again.
+    if (waiting != waiting_.end()) {
+      RefuseReads(waiting->second);
+    }
+  } else if (waiting != waiting_.end()) {
+    waiting->second.work.push_back(std::exchange(work, {}));
+  }
+  return work.replica == nullptr;
+}
+
 void Applier::Turn(std::vector<ApplyWork> work, raft::LogIndex prefetched) {
   for (ApplyWork& share : work) {
-    if (const auto waiting = waiting_.find(share.replica->replica()); waiting != waiting_.end()) {
-      if (waiting->second.work.emplace_back(std::exchange(share, {})).refuses_waiting_reads) {
-        RefuseReads(waiting->second);
-      }
-      continue;
-    }
-    if (share.refuses_waiting_reads) {
-      share = {};  // A notice would only make the worker ask again.
+    if (SetAside(share)) {
       continue;
     }
     if (share.snapshot != nullptr) {

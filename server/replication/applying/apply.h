@@ -75,6 +75,8 @@ class Applier : public std::enable_shared_from_this<Applier> {
       std::map<size_t, std::pair<std::shared_ptr<AppliedSink>, std::vector<AppliedNotice>>>;
 
   void Drain();
+  // Empties `work` and returns true if its replica waits, or if it only refuses reads.
+  bool SetAside(ApplyWork& work);
   // Entries up to `prefetched` are applied even if they must wait for the disk.
   void Turn(std::vector<ApplyWork> work, raft::LogIndex prefetched);
   // Makes the replica wait with all of `work` after its first `entries` and `writes`.
