@@ -292,6 +292,24 @@ TEST_F(SnapshotExchangeTest, AVanishedReceiverCostsNothingAfterAWhile) {
   EXPECT_EQ(ends_[kReceiver]->Stages(), 0u);  // given up, too
 }
 
+TEST_F(SnapshotExchangeTest, StreamsToADeadNodeDelayOthersOnlyOnce) {
+  constexpr uint64_t kDead = 8;
+  constexpr uint64_t kToDead = 5 * kAtATime;
+  End& from = Add(1);
+  End& to = Add(kReceiver);
+  from.Fill(ReplicaId(1), 40);
+  for (uint64_t group = 1; group <= kToDead; ++group) {
+    from.exchange->Offer(Route(1, kDead, 2, GroupId(group)), NodeId(kDead));
+  }
+  from.exchange->Offer(Route(1, kReceiver, 2, GroupId(kToDead + 1)), kReceiverNode);
+  for (int i = 0; i < 32; ++i) {
+    Carry(1000, [](const auto& message) { return message.to() == kDead; });
+    scheduler_.RunFor(seconds(1));
+  }
+  EXPECT_EQ(to.arrived.size(), 1U);
+  EXPECT_EQ(from.ended.size(), kToDead + 1) << "each group must learn that it has to offer again";
+}
+
 // A flush on a slow disk holds up all else on the background loop of its node.
 TEST_F(SnapshotExchangeTest, AReceiverThatForgotIsAskedSoonerThanOneThatVanished) {
   End& from = Add(1);

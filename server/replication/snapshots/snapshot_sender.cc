@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <atomic>
+#include <set>
 #include <utility>
 
 #include "common/status_macros.h"
@@ -49,6 +50,7 @@ void SnapshotSender::Withdraw(GroupId group) {
 
 void SnapshotSender::OnTick() {
   const MonotonicTime now = context_->Now();
+  std::set<NodeId> silent;
   for (auto stream = streams_.begin(); stream != streams_.end();) {
     const auto current = stream++;
     Stream& each = current->second;
@@ -58,6 +60,7 @@ void SnapshotSender::OnTick() {
     if (++each.silent_ticks > kSilentTicksMax) {
       LogInfo("snapshot/given_up",
               {{"group", each.route.group.value()}, {"node", each.node.value()}});
+      silent.insert(each.node);
       End(current, std::nullopt);
     } else if ((each.reader == nullptr ||
                 (!each.awaits_turn && each.silent_ticks >= kReofferAfterTicks)) &&
@@ -65,6 +68,13 @@ void SnapshotSender::OnTick() {
       // A restarted receiver answers by requesting the first chunk. That ends this stream, and the
       // group starts another.
       SendOffer(current->first, each, now);
+    }
+  }
+  // Otherwise a dead node's other streams would each take as long, and delay those to live nodes.
+  for (auto stream = streams_.begin(); stream != streams_.end();) {
+    if (const auto each = stream++;
+        each->second.reader == nullptr && silent.contains(each->second.node)) {
+      End(each, std::nullopt);
     }
   }
   OfferWaitingStreams(now);
