@@ -69,6 +69,13 @@ Refusal QueueFull(std::string message) {
           .retry_delay_ms = kQueueFullDelayMs};
 }
 
+Refusal NotProposed(const absl::Status& error) {
+  return {
+      .reason = absl::IsUnavailable(error) ? kv::v1::REASON_NO_LEADER : kv::v1::REASON_QUEUE_FULL,
+      .message = std::string(error.message()),
+      .retry_delay_ms = kQueueFullDelayMs};
+}
+
 Refusal TooManyReads(uint32_t retry_delay_ms) {
   return {.reason = kv::v1::REASON_QUEUE_FULL,
           .message = "too many reads wait for the disk of this node",

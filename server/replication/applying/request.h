@@ -42,6 +42,8 @@ struct Refusal {
 // clients retry its reason, and another replica may serve them.
 [[nodiscard]] Refusal NoRoomToApply();
 [[nodiscard]] Refusal QueueFull(std::string message);
+// Returns the refusal for Raft's `error`: the leader is handing over, or its queue is full.
+[[nodiscard]] Refusal NotProposed(const absl::Status& error);
 [[nodiscard]] Refusal TooManyReads(uint32_t retry_delay_ms);
 
 // The answer to a write whose request id may have left the deduplication table.

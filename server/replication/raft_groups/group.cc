@@ -222,8 +222,7 @@ void Group::ProposeGathered(MonotonicTime now) {
     status = ProposeWrite(first, now).status();
   }
   if (!status.ok()) {
-    refusal = QueueFull(std::string(status.message()));  // or else it is handing over
-    refusal->reason = absl::IsUnavailable(status) ? kv::v1::REASON_NO_LEADER : refusal->reason;
+    refusal = NotProposed(status);
   }
   for (const std::shared_ptr<WriteRequest>& write : writes) {
     if (refusal) {

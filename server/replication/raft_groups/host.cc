@@ -283,9 +283,7 @@ void ReplicaHostImpl::Write(GroupId group, internal::v1::Command command, CallOp
   if (slot != nullptr && !BypassesLimits(request->command()) &&
       !request->Charge({context_, &context_->write_bytes}, &slot->write_bytes,
                        context_->options.pending_write_bytes_max)) {
-    request->Refuse({.reason = kv::v1::REASON_QUEUE_FULL,
-                     .message = "too many bytes of pending writes in this partition or node",
-                     .retry_delay_ms = 20});
+    request->Refuse(QueueFull("too many bytes of pending writes in this partition or node"));
     return;
   }
   // Redis commands have waited before they ran, since their effects must stay in order.

@@ -157,7 +157,19 @@ ReplicaId LeadershipControl::LeastImpaired(const ReplicaSpec& spec, const raft::
   return best;
 }
 
+ReplicaId LeadershipControl::LessImpaired(const ReplicaSpec& spec,
+                                          const raft::RaftNode& node) const {
+  if (!HasBetterLeader(spec, node.configuration(), *impaired_)) {
+    return {};
+  }
+  const ReplicaId best = LeastImpaired(spec, node);
+  return RankOf(best, spec, *impaired_) < RankOf(spec.self, spec, *impaired_) ? best : ReplicaId();
+}
+
 ReplicaId LeadershipControl::NextToTry(const ReplicaSpec& spec, const raft::RaftNode& node) {
+  if (!node.Status().transfer_target.IsZero()) {
+    return {};
+  }
   ReplicaId next = LeastImpaired(spec, node, tried_);
   if (next.IsZero()) {
     tried_.clear();
@@ -180,26 +192,23 @@ void LeadershipControl::YieldIfImpaired(const ReplicaSpec& spec, bool is_stuck,
                                         raft::RaftNode* node, MonotonicTime now,
                                         absl::FunctionRef<void()> before) {
   const Duration timeout = context_->options.election_timeout_min;
-  const Duration pause = kTimeoutsBetweenYields * timeout;
   if (!is_stuck) {
     tried_.clear();
   }
   if (!Leads(*node)) {
     // Whoever hands over to an impaired node may be about to stop, and must not get the lead back.
-    next_yield_ = std::max(next_yield_, now + (pause / 2));
+    next_yield_ = std::max(next_yield_, now + (kTimeoutsBetweenYields / 2 * timeout));
     return;
   }
-  if (now < next_yield_ || impaired_->empty() ||
-      !(is_stuck ? node->Status().transfer_target.IsZero()
-                 : HasBetterLeader(spec, node->configuration(), *impaired_))) {
+  if (now < next_yield_ || impaired_->empty()) {
     return;
   }
-  if (const ReplicaId best = is_stuck ? NextToTry(spec, *node) : LeastImpaired(spec, *node);
-      is_stuck ? !best.IsZero()
-               : RankOf(best, spec, *impaired_) < RankOf(spec.self, spec, *impaired_)) {
-    next_yield_ = now + (is_stuck ? kTimeoutsBetweenYieldsIfStuck * timeout : pause);
+  if (const ReplicaId next = is_stuck ? NextToTry(spec, *node) : LessImpaired(spec, *node);
+      !next.IsZero()) {
+    next_yield_ =
+        now + ((is_stuck ? kTimeoutsBetweenYieldsIfStuck : kTimeoutsBetweenYields) * timeout);
     before();
-    node->TransferLeadership(best, now).IgnoreError();
+    node->TransferLeadership(next, now).IgnoreError();
   }
 }
 

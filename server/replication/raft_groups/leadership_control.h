@@ -80,7 +80,10 @@ class LeadershipControl {
   // impaired.
   [[nodiscard]] ReplicaId LeastImpaired(const ReplicaSpec& spec, const raft::RaftNode& node,
                                         std::span<const ReplicaId> except = {}) const;
-  // The same, but each voter in turn: the others may lack room to apply their logs too.
+  // The same, but only if it is less impaired than this replica.
+  [[nodiscard]] ReplicaId LessImpaired(const ReplicaSpec& spec, const raft::RaftNode& node) const;
+  // Returns each of those voters in turn, since they may lack room to apply their logs too. Zero
+  // also while a transfer is under way.
   ReplicaId NextToTry(const ReplicaSpec& spec, const raft::RaftNode& node);
   // False: nobody can take over, or another transfer is under way.
   bool TransferToBestVoter(const ReplicaSpec& spec, raft::RaftNode* node, MonotonicTime now) const;
