@@ -132,9 +132,11 @@ TEST_F(FailedStoreTest, NoNodeTakesASnapshotByAnOlderStateThanTheBackups) {
   request.set_known_epoch(View()->epoch());
   EXPECT_TRUE(Send(request).ok());
   request.set_known_epoch(View()->epoch() + 1);
-  // The client asks every node, and reports what the last one said.
-  EXPECT_THAT(std::string(Send(request).status.message()),
-              AnyOf(HasSubstr("has not heard"), HasSubstr("cluster state is out of date")));
+  EXPECT_FALSE(Send(request).ok());
+  // The client asks every node, and reports only what the last one said.
+  const auto of_healthy_node = Await<absl::StatusOr<kv::v1::TakeSnapshotResponse>>(
+      [&](auto done) { cluster_.node(1)->admin_service()->Call(CallContext(), request, done); });
+  EXPECT_THAT(std::string(of_healthy_node.status().message()), HasSubstr("has not heard"));
 }
 
 TEST_F(FailedStoreTest, WithASecondNodeDownItsRestartComesBeforeAnyRecovery) {

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <chrono>
+#include <utility>
 
 #include "tests/sim/cluster/meta_call.h"
 #include "tests/sim/cluster/plan_words.h"
@@ -108,32 +109,24 @@ void RingWorkload::Settle() {
           }
         }
         JudgePlacements();
+        --under_way_;
       });
 }
 
 void RingWorkload::JudgePlacements() {
-  const uint64_t newest = context_.cluster->NewestView()->epoch();
-  client_->core().GetClusterState({}, [this, newest](const client::ClusterStateResult& result) {
-    if (result.state.epoch < newest) {  // a node that has just restarted may have answered
-      Trace(fmt::format("epoch {} is older than {}", result.state.epoch, newest));
-      context_.scheduler->After(std::chrono::milliseconds(500), "ring waits", kNoNode,
-                                [this] { JudgePlacements(); });
-      return;
-    }
-    --under_way_;
-    for (const client::KeyspaceInfo& keyspace : result.state.keyspaces) {
-      for (const client::Partition& partition : keyspace.partitions) {
-        // Another move may have begun meanwhile.
-        const size_t replicas =
-            (partition.coming.empty() ? partition.replicas : partition.coming).size();
-        if (replicas != keyspace.policy.replicas) {
-          violations_.push_back(fmt::format("{}/{} has {} of {} replicas", keyspace.name,
-                                            partition.partition, replicas,
-                                            keyspace.policy.replicas));
-        }
+  const auto view = context_.cluster->NewestView();
+  for (const kv::v1::Keyspace& keyspace : view->state().keyspaces()) {
+    for (const kv::v1::PartitionPlacement& partition : keyspace.partitions()) {
+      // Another move may have begun meanwhile.
+      const int replicas =
+          (partition.coming().empty() ? partition.replicas() : partition.coming()).size();
+      if (std::cmp_not_equal(replicas, keyspace.policy().replicas())) {
+        violations_.push_back(fmt::format("{}/{} has {} of {} replicas", keyspace.name(),
+                                          partition.partition(), replicas,
+                                          keyspace.policy().replicas()));
       }
     }
-  });
+  }
 }
 
 void RingWorkload::Count(std::map<std::string, uint64_t>* counts) const {
