@@ -363,9 +363,10 @@ void RaftObserver::CheckBounds(uint32_t machine) {
         fmt::format("bounded: node {} has {} {}, the bound is {}", machine, is, what, max));
   };
   check("bytes of writes waiting", figures.pending_write_bytes, bounds.pending_write_bytes_max);
+  const size_t exempt = (has_transactions_ ? TransactionTable::kRecordsMax : 0) +
+                        (has_repartitionings_ ? cluster_->size() : 0);
   for (const ReplicaStats& replica : figures.replicas) {
-    check("writes open in a group", replica.open_writes,
-          bounds.pending_writes_max + (has_transactions_ ? TransactionTable::kRecordsMax : 0));
+    check("writes open in a group", replica.open_writes, bounds.pending_writes_max + exempt);
     // The newest entry keeps all its rows, which can be more than a lowered limit allows.
     check("request rows in a group", replica.request_rows,
           std::max(bounds.request_rows_max, ReplicaHost::Options().request_rows_max));

@@ -35,6 +35,9 @@ class RaftObserver {
   void AfterEvent();
   // Steps that end a transaction are exempt from the limit on open writes.
   void ExpectTransactions() { has_transactions_ = true; }
+  // So are the steps of a repartitioning. Its job has one open in a group, and so may each node
+  // that ran the job before.
+  void ExpectRepartitionings() { has_repartitionings_ = true; }
   // Clocks will drift further than leases allow. A keyspace that has them on is then promised none
   // of their guarantees.
   void ExpectUnboundedDrift() { has_unbounded_drift_ = true; }
@@ -120,6 +123,7 @@ class RaftObserver {
   std::vector<Group*> changed_;
   uint64_t lives_ = 0;  // SimCluster::lives at the last look at all
   bool has_transactions_ = false;
+  bool has_repartitionings_ = false;
   bool has_unbounded_drift_ = false;
   std::vector<std::string> violations_;
   uint64_t messages_checked_ = 0;
