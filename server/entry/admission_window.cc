@@ -259,6 +259,50 @@ void AdmissionWindow::Stop() {
   StartWaiting(/*on_timer=*/true);
 }
 
+// A thread that never sleeps is no problem as long as requests are answered quickly.
+bool AdmissionWindow::Share::IsLate(const Pressure::State& state, Duration target) const {
+  return state.overloaded &&
+         (latency_sum >= target * finished || state.overloaded == Pressure::Queue::kCompaction);
+}
+
+void AdmissionWindow::Share::Resize(bool shrinks, size_t thirds_kept, MonotonicTime now) {
+  size_t next = std::max(kShareBytesFirst, std::min(2 * bytes, 2 * peak_bytes));
+  if (peak_bytes == 0) {  // nothing has started, so nothing was learned
+    next = now < pressed_until ? bytes : next;
+  } else if (shrinks) {
+    next = std::max(kShareBytesMin, std::min(bytes, peak_bytes) / 3 * thirds_kept);
+  } else if (now < pressed_until) {
+    next = bytes + (peak_bytes > bytes / 2 ? bytes / 16 : 0);
+  } else {
+    next = std::min(next, 2 * bytes);
+  }
+  const bool is_pressed = shrinks && (peak_bytes > 0 || now < pressed_until);
+  *this = {.bytes = next,
+           .pressed_until = is_pressed ? now + kPressedFor : pressed_until,
+           .has_shrunk = shrinks};
+}
+
+void AdmissionWindow::ResizeBulkShare(const Pressure::State& state, MonotonicTime now) {
+  const bool delays = state.SlowsBulkWork();
+  const bool rests = bulk_.peak_bytes == 0 && now < delays_until_;
+  const size_t before = bulk_.bytes;
+  // Bulk work that goes on delaying small requests must yield within half a second.
+  const size_t thirds_kept = delays && bulk_.has_shrunk ? 1 : 2;
+  bulk_.Resize(delays || bulk_.IsLate(state, kBulkLatencyTarget), thirds_kept, now);
+  if (rests) {
+    bulk_.bytes = before;
+  }
+  if (!delays) {
+    return;
+  }
+  // A share that grew while it disturbed nobody says nothing of what small requests can bear.
+  // It starts again, and doubles unless the delay goes on.
+  if (now - delays_until_ > kUndisturbedAfter && now < bulk_.pressed_until) {
+    bulk_ = {.bytes = kShareBytesMin};
+  }
+  delays_until_ = now + kPressedFor;
+}
+
 void AdmissionWindow::Adjust(MonotonicTime now) {
   if (now - adjusted_at_ < Pressure::kInterval) {
     return;
@@ -271,38 +315,8 @@ void AdmissionWindow::Adjust(MonotonicTime now) {
     ShareOf(*account).peak_bytes = std::max(ShareOf(*account).peak_bytes, ShareUsedBy(*account));
   }
   const Pressure::State state = pressure_->Update(now);
-  // A thread that never sleeps is no problem as long as requests are answered quickly.
-  const auto is_late = [&state](const Share& share, Duration target) {
-    return state.overloaded && (share.latency_sum >= target * share.finished ||
-                                state.overloaded == Pressure::Queue::kCompaction);
-  };
-  const auto resize = [&](Share* share, bool shrinks) {
-    size_t bytes = std::max(kShareBytesFirst, std::min(2 * share->bytes, 2 * share->peak_bytes));
-    if (share->peak_bytes == 0) {  // nothing has started, so nothing was learned
-      bytes = now < share->pressed_until ? share->bytes : bytes;
-    } else if (shrinks) {
-      // Bulk work that goes on delaying small requests must yield within half a second.
-      const size_t thirds = share == &bulk_ && share->has_shrunk && state.SlowsBulkWork() ? 1 : 2;
-      bytes = std::max(kShareBytesMin, std::min(share->bytes, share->peak_bytes) / 3 * thirds);
-    } else if (now < share->pressed_until) {
-      bytes = share->bytes + (share->peak_bytes > share->bytes / 2 ? share->bytes / 16 : 0);
-    } else {
-      bytes = std::min(bytes, 2 * share->bytes);
-    }
-    const bool is_pressed = shrinks && (share->peak_bytes > 0 || now < share->pressed_until);
-    *share = {.bytes = bytes,
-              .pressed_until = is_pressed ? now + kPressedFor : share->pressed_until,
-              .has_shrunk = shrinks};
-  };
-  resize(&bulk_, state.SlowsBulkWork() || is_late(bulk_, kBulkLatencyTarget));
-  if (state.SlowsBulkWork()) {
-    // A share that grew while it disturbed nobody says nothing of what small requests can bear.
-    if (now - delays_until_ > kUndisturbedAfter && now < bulk_.pressed_until) {
-      bulk_.bytes = kShareBytesMin;
-    }
-    delays_until_ = now + kPressedFor;
-  }
-  resize(&small_, is_late(small_, Pressure::kTarget));
+  ResizeBulkShare(state, now);
+  small_.Resize(small_.IsLate(state, Pressure::kTarget), /*thirds_kept=*/2, now);
   if (now - generation_began_ >= kGenerationTime) {
     generation_began_ = now;
     NextGeneration();

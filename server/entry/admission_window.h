@@ -106,6 +106,10 @@ class AdmissionWindow {
     Counter* refused = nullptr;
   };
   struct Share {
+    [[nodiscard]] bool IsLate(const Pressure::State& state, Duration target) const;
+    // Ends the current interval. `thirds_kept` matters only if the share `shrinks`.
+    void Resize(bool shrinks, size_t thirds_kept, MonotonicTime now);
+
     size_t bytes = 0;
     MonotonicTime pressed_until{};  // it has shrunk lately, so requests may be refused
     bool has_shrunk = false;        // at the last adjustment
@@ -136,6 +140,8 @@ class AdmissionWindow {
   bool Enqueue(const Request& request, Waiting* waiting);
   // Adjusts the shares if an interval has passed.
   void Adjust(MonotonicTime now) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void ResizeBulkShare(const Pressure::State& state, MonotonicTime now)
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void NextGeneration() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void ScheduleStart() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   // Starts the requests that fit now. With `on_timer`, it also decides on those whose time is up.

@@ -15,6 +15,7 @@ class AdmissionWindowTest : public ::testing::Test {
   using Kind = AdmissionWindow::Kind;
   static constexpr size_t kCost = 16 << 10;
   static constexpr Duration kStep = std::chrono::milliseconds(50);
+  static constexpr Duration kSlightDelay = std::chrono::milliseconds(15);
 
   // Its requests end when a test says so.
   struct Sender {
@@ -47,12 +48,22 @@ class AdmissionWindowTest : public ::testing::Test {
       runtime_.pressure->Record(Pressure::Queue::kWorker, time_.Now() - delay, time_.Now());
     }
   }
+  // Floods likewise, beside an import. Returns how many of the import's requests are in flight.
+  size_t ImportBesideFlood(int steps, Duration delay) {
+    for (int i = 0; i < steps; ++i) {
+      Finish(&import_);
+      Send(&import_, 32);
+      Flood(1, delay);
+    }
+    return import_.inflight.size();
+  }
 
   ManualScheduler time_;
   ManualLoop loop_{&time_};
   Runtime runtime_{.clock = &time_, .workers = {&loop_}, .boot_id = ""};
   AdmissionWindow window_{runtime_};
   Sender flood_{.request = {.keyspace = "flood", .cost = kCost}};
+  Sender import_{.request = {.keyspace = "import", .kind = Kind::kBulk, .cost = 128 << 10}};
 };
 
 TEST_F(AdmissionWindowTest, WithoutDelaysInTheNodeNothingIsRefused) {
@@ -112,7 +123,7 @@ TEST_F(AdmissionWindowTest, BulkWorkYieldsBeforeSmallRequestsDo) {
     done += step >= 40 ? bulk.inflight.size() : 0;
     Finish(&bulk);
     Send(&bulk, 4);
-    Flood(1, std::chrono::milliseconds(15));
+    Flood(1, kSlightDelay);
   }
   EXPECT_TRUE(flood_.refusals.empty());
   EXPECT_GE(done, 4);
@@ -120,27 +131,32 @@ TEST_F(AdmissionWindowTest, BulkWorkYieldsBeforeSmallRequestsDo) {
 }
 
 TEST_F(AdmissionWindowTest, BulkWorkYieldsQuicklyWhenSmallRequestsReturn) {
-  Sender bulk{.request = {.keyspace = "import", .kind = Kind::kBulk, .cost = 128 << 10}};
-  Flood(6, std::chrono::milliseconds(15));
+  Flood(6, kSlightDelay);
   Finish(&flood_);
   time_.RunFor(std::chrono::seconds(5));
-  for (int step = 0; step < 12; ++step) {
-    Finish(&bulk);
-    Send(&bulk, 32);
-    Flood(1, std::chrono::milliseconds(15));
-  }
-  EXPECT_EQ(bulk.inflight.size(), 1);
+  EXPECT_EQ(ImportBesideFlood(12, kSlightDelay), 1);
 }
 
 TEST_F(AdmissionWindowTest, BulkWorkThatLongDisturbedNobodyYieldsAtOnce) {
-  Sender bulk{.request = {.keyspace = "import", .kind = Kind::kBulk, .cost = 128 << 10}};
   time_.RunFor(std::chrono::minutes(1));
-  for (int step = 0; step < 5; ++step) {
-    Finish(&bulk);
-    Send(&bulk, 32);
-    Flood(1, std::chrono::milliseconds(15));
-  }
-  EXPECT_LE(bulk.inflight.size(), 4);
+  EXPECT_LE(ImportBesideFlood(5, kSlightDelay), 4);
+}
+
+TEST_F(AdmissionWindowTest, BulkWorkRecoversQuicklyFromOneBriefDelay) {
+  time_.RunFor(std::chrono::minutes(1));
+  EXPECT_EQ(ImportBesideFlood(4, Duration(0)), 32);
+  ImportBesideFlood(1, std::chrono::milliseconds(18));
+  EXPECT_LE(ImportBesideFlood(3, Duration(0)), 4);
+  EXPECT_GE(ImportBesideFlood(16, Duration(0)), 32);
+  EXPECT_TRUE(import_.refusals.empty());
+}
+
+TEST_F(AdmissionWindowTest, BulkWorkThatRestsAfterADelayDoesNotRegainItsShareAtOnce) {
+  time_.RunFor(std::chrono::minutes(1));
+  ImportBesideFlood(4, Duration(0));
+  ImportBesideFlood(1, std::chrono::milliseconds(18));
+  Flood(8, Duration(0));
+  EXPECT_LE(ImportBesideFlood(1, Duration(0)), 4);
 }
 
 TEST_F(AdmissionWindowTest, ALaterPageOfAScanIsNeverRefused) {
