@@ -310,6 +310,22 @@ TEST_F(SnapshotExchangeTest, StreamsToADeadNodeDelayOthersOnlyOnce) {
   EXPECT_EQ(from.ended.size(), kToDead + 1) << "each group must learn that it has to offer again";
 }
 
+TEST_F(SnapshotExchangeTest, AStreamToAVanishedReplicaEndsNoRunningOneToItsNode) {
+  constexpr uint64_t kGone = 8;
+  End& from = Add(1, /*rate=*/50'000);  // so that a stream takes 40 s
+  End& to = Add(kReceiver);
+  from.Fill(ReplicaId(1), 40);
+  from.exchange->Offer(Route(1, kGone, 2, GroupId(1)), kReceiverNode);
+  from.exchange->Offer(Route(1, kReceiver, 2, GroupId(2)), kReceiverNode);
+  for (int i = 0; i < 600; ++i) {
+    Carry(1000, [](const auto& message) { return message.to() == kGone; });
+    scheduler_.RunFor(milliseconds(100));
+  }
+  ASSERT_EQ(from.ended.size(), 2U);
+  EXPECT_EQ(from.ended[0].first.to, ReplicaId(kGone));
+  EXPECT_EQ(to.arrived.size(), 1U);
+}
+
 // A flush on a slow disk holds up all else on the background loop of its node.
 TEST_F(SnapshotExchangeTest, AReceiverThatForgotIsAskedSoonerThanOneThatVanished) {
   End& from = Add(1);

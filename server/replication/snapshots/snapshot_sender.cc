@@ -70,17 +70,27 @@ void SnapshotSender::OnTick() {
       SendOffer(current->first, each, now);
     }
   }
-  // Otherwise a dead node's other streams would each take as long, and delay those to live nodes.
-  for (auto stream = streams_.begin(); stream != streams_.end();) {
-    if (const auto each = stream++;
-        each->second.reader == nullptr && silent.contains(each->second.node)) {
-      End(each, std::nullopt);
-    }
+  for (const NodeId node : silent) {
+    EndWaitingStreams(node);
   }
   OfferWaitingStreams(now);
   ticking_ = !streams_.empty();
   if (ticking_) {
     later_(now + kTickInterval, [this] { OnTick(); });
+  }
+}
+
+// Otherwise a dead node's other streams would each take as long, and delay those to live nodes.
+void SnapshotSender::EndWaitingStreams(NodeId node) {
+  uint64_t ended = 0;
+  for (auto stream = streams_.begin(); stream != streams_.end();) {
+    if (const auto each = stream++; each->second.node == node && each->second.reader == nullptr) {
+      End(each, std::nullopt);
+      ++ended;
+    }
+  }
+  if (ended > 0) {
+    LogInfo("snapshot/waiting_given_up", {{"node", node.value()}, {"snapshots", ended}});
   }
 }
 

@@ -91,6 +91,7 @@ class SnapshotSender {
   using Streams = std::map<uint64_t, Stream>;
 
   void OnTick();
+  void EndWaitingStreams(NodeId node);
   void OfferWaitingStreams(MonotonicTime now);
   void SendOffer(uint64_t id, Stream& stream, MonotonicTime now);
   void OnChunkRequest(Streams::iterator found, const internal::v1::SnapshotRequest& request);
