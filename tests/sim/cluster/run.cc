@@ -197,6 +197,9 @@ class Runner {
       observer_.ExpectUnboundedDrift();
     }
     const WorkloadContext context = Context();
+    if (context.repartitions) {
+      observer_.ExpectRepartitionings();
+    }
     for (const Operation& operation : plan_.operations) {
       std::unique_ptr<Workload>& workload = workloads_[operation.workload];
       const WorkloadKind* const kind = FindWorkload(operation.workload);
@@ -275,9 +278,18 @@ class Runner {
       Fail("a node did not start again: " + healed.ToString());
     }
     trace_.Note("all is healed but a disk");
-    if (!RunUntil([this] { return cluster_.damage().node == 0; }, seconds(90)) && Fine()) {
-      Fail("what a disk had lost was not made good 90 s after the faults: it waits for " +
-           repair_.waits_for());
+    constexpr seconds kAllowed(90);
+    const auto is_repaired = [this] { return cluster_.damage().node == 0; };
+    const SnapshotDelay delay(&cluster_, plan_.knobs.snapshot_rate);
+    if (RunUntil(is_repaired, kAllowed) || !Fine()) {
+      return;
+    }
+    const seconds throttled = delay.AtMost(seconds(120));
+    trace_.Note(fmt::format("the rate limit has cost snapshots {} s", throttled.count()));
+    if (!RunUntil(is_repaired, throttled) && Fine()) {
+      Fail(fmt::format(
+          "what a disk had lost was not made good {} s after the faults: it waits for {}",
+          (kAllowed + throttled).count(), repair_.waits_for()));
     }
   }
 

@@ -6,6 +6,7 @@
 
 #include "raft/raft_core.h"
 #include "raft/raft_node.h"
+#include "server/replication/raft_groups/write_pause.h"
 
 namespace quorate::sim {
 namespace {
@@ -13,6 +14,7 @@ namespace {
 constexpr Duration kWatchStep = std::chrono::milliseconds(5);
 // Longer than kExpiryLateMax takes on the slowest clock that is drawn.
 constexpr Duration kKeptUpMin = std::chrono::milliseconds(350);
+constexpr size_t kPauseBytesMax = 256;  // larger entries are not worth parsing
 
 }  // namespace
 
@@ -55,6 +57,8 @@ void ReignWatch::LookAt(uint32_t machine, Duration now) {
       }
       const raft::RaftStatus status = replica.Status();
       shown.insert(spec.group.value());
+      const bool leads = replica.role() == raft::Role::kLeader;
+      const Replica& known = machines_[machine - 1][spec.group.value()];
       Note(spec.group.value(), machine,
            {.life = {cluster_->machine(machine).disk().life(), &replica},
             .term = replica.term().value(),
@@ -62,14 +66,38 @@ void ReignWatch::LookAt(uint32_t machine, Duration now) {
             .last_term = replica.core().log().last_term().value(),
             .persisted = status.persisted_index.value(),
             .applied = applied.applied_index(),
-            .leads = replica.role() == raft::Role::kLeader,
+            .leads = leads,
             .hands_over = status.transfer_target != ReplicaId(),
-            .stalled = cluster_->machine(machine).paused()},
+            .stalled = cluster_->machine(machine).paused(),
+            .held_until = leads ? HeldUntil(machine, known, replica.core().log().unstable(), now)
+                                : known.held_until},
            now);
     });
   }
   std::erase_if(machines_[machine - 1],
                 [&](const auto& replica) { return !shown.contains(replica.first); });
+}
+
+// A leader's new entries are still in memory, so this reads no disk and does not change the run.
+Duration ReignWatch::HeldUntil(uint32_t machine, const Replica& known, const raft::UnstableLog& log,
+                               Duration now) const {
+  using internal::v1::PauseCommand;
+  Duration until = known.held_until;
+  for (uint64_t index = std::max(known.last, log.base().value()) + 1;
+       index <= log.last_index().value(); ++index) {
+    const raft::Entry& entry = log.At(raft::LogIndex(index));
+    internal::v1::Command command;
+    if (entry.kind != raft::EntryKind::kCommand || entry.payload->size() > kPauseBytesMax ||
+        !command.ParseFromString(*entry.payload)) {
+      continue;
+    }
+    if (command.pause().kind() == PauseCommand::KIND_HOLD) {
+      until = now + VirtualTimeOf(machine, WritePause::kLongest);
+    } else if (command.pause().kind() == PauseCommand::KIND_RELEASE) {
+      until = now;
+    }
+  }
+  return until;
 }
 
 void ReignWatch::Note(uint64_t group, uint32_t machine, Replica shown, Duration now) {
@@ -111,7 +139,7 @@ void ReignWatch::NoteKeepingUp(uint64_t group, Leader* leader, Duration now) {
     leader->awaited_since = now;
   }
   if (slow || now < busy_until_[leader->machine] || replica.hands_over ||
-      !cluster_->IsWell(leader->machine)) {
+      now < replica.held_until || !cluster_->IsWell(leader->machine)) {
     leader->keeps_up_since = now;
   }
   const Duration from = leader->keeps_up_since + kKeptUpMin;
@@ -124,11 +152,15 @@ void ReignWatch::NoteKeepingUp(uint64_t group, Leader* leader, Duration now) {
   reign.kept_up.back().until = now;
 }
 
+Duration ReignWatch::VirtualTimeOf(uint32_t machine, Duration on_its_clock) const {
+  const SimClock& clock = cluster_->machine(machine).clock();
+  return clock.ToVirtual(clock.Reading() + on_its_clock) - cluster_->scheduler().Now();
+}
+
 void ReignWatch::NoteRates() {
   constexpr Duration kSecond = std::chrono::seconds(1);
   for (uint32_t machine = 1; machine <= cluster_->size(); ++machine) {
-    const SimClock& clock = cluster_->machine(machine).clock();
-    const Duration takes = clock.ToVirtual(clock.Reading() + kSecond) - cluster_->scheduler().Now();
+    const Duration takes = VirtualTimeOf(machine, kSecond);
     const double rate = static_cast<double>(kSecond.count()) / static_cast<double>(takes.count());
     run_->rate_min = std::min(run_->rate_min, rate);
     run_->rate_max = std::max(run_->rate_max, rate);

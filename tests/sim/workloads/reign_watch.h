@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "raft/unstable_log.h"
 #include "tests/sim/cluster/sim_cluster.h"
 #include "tests/sim/workloads/expiry_judge.h"
 
@@ -38,6 +39,8 @@ class ReignWatch {
     // It stood still in its last event, so what it did there happened later.
     bool stalled = false;
     Duration appended_at{};
+    // A backup's snapshot may hold back its writes, and so its removals, until then.
+    Duration held_until{};
   };
   struct Leader {
     uint64_t term = 0;
@@ -49,8 +52,11 @@ class ReignWatch {
   };
 
   void LookAt(uint32_t machine, Duration now);
+  [[nodiscard]] Duration HeldUntil(uint32_t machine, const Replica& known,
+                                   const raft::UnstableLog& log, Duration now) const;
   void Note(uint64_t group, uint32_t machine, Replica shown, Duration now);
   void NoteKeepingUp(uint64_t group, Leader* leader, Duration now);
+  [[nodiscard]] Duration VirtualTimeOf(uint32_t machine, Duration on_its_clock) const;
   void NoteRates();
 
   SimCluster* const cluster_;
