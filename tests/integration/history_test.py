@@ -11,13 +11,15 @@ import time
 import cluster
 from cluster import PATIENCE_S, ClusterTest
 from history import write_with_a_read_put_back
+from metrics_test import parse
 
 SECONDS = 4
-# Far below what a slow machine does, far above what proves nothing.
+# Far above what proves nothing.
 OPERATIONS_MIN = {"append": {"read": 200, "append": 50},
                   "bank": {"read": 200, "scan": 50, "transfer": 50},
                   "append-across": {"read": 100, "get": 25, "scan": 10, "watched": 10, "append": 25},
                   "bank-across": {"read": 50, "transfer": 10}}
+REQUESTS_MIN = 1000  # of each load, which is enough for those
 
 
 class HistoryTest(ClusterTest):
@@ -34,6 +36,17 @@ class HistoryTest(ClusterTest):
         self.addCleanup(load.kill)
         return load
 
+    def await_requests(self, nodes, keyspace, load):
+        """On a busy machine a load needs longer. Nodes count only since their last start."""
+        def has_enough():
+            time.sleep(0.2)
+            self.assertIsNone(load.poll(), "the load ended early")
+            families = [parse(node.get("/metrics")[1]) for node in nodes.nodes]
+            return sum(value for family in families
+                       for labels, value in family["quorate_requests_total"]["samples"]
+                       if labels.get("keyspace") == keyspace) >= REQUESTS_MIN
+        cluster.wait_until(has_enough, PATIENCE_S, f"{REQUESTS_MIN} requests for {keyspace}")
+
     def test_lists_and_accounts_while_nodes_are_killed(self):
         nodes = self.new_cluster(3)
         nodes.start_and_init()
@@ -44,7 +57,7 @@ class HistoryTest(ClusterTest):
             node.start()
             node.wait_ready()
         for workload, load in loads.items():
-            self.assertIsNone(load.poll(), "the load ended early")
+            self.await_requests(nodes, workload, load)
             load.send_signal(signal.SIGINT)
         for workload, load in loads.items():
             output, errors = load.communicate(timeout=PATIENCE_S)
