@@ -4,7 +4,9 @@
 #include <rocksdb/db.h>
 #include <rocksdb/listener.h>
 
+#include <algorithm>
 #include <functional>
+#include <string>
 #include <utility>
 #include <vector>
 
@@ -95,6 +97,32 @@ TEST_F(DiskSpaceTest, WritesLeaveTheRoomOfARunningCompaction) {
   ASSERT_TRUE(data_->rocks()->CompactRange({}, nullptr, nullptr).ok());
   EXPECT_EQ(meanwhile, std::vector(2, Fit::kLater));
   EXPECT_EQ(try_writes(), std::vector(2, Fit::kYes));
+}
+
+TEST_F(DiskSpaceTest, ACompactionThatRunsOutOfRoomLeavesNoOutputBehind) {
+  rocksdb::DB* const db = data_->rocks();
+  ASSERT_TRUE(db->SetOptions({{"disable_auto_compactions", "true"},
+                              {"target_file_size_base", std::to_string(kUnit)}})
+                  .ok());
+  const std::string value(kUnit / 16, 'v');
+  for (int file = 0; file < 2; ++file) {
+    ApplyBatch batch;
+    for (int key = 100 + file; key < 400; key += 2) {
+      batch.PutValue(kReplica, std::to_string(key),
+                     {.version = Version::Make(1, 1), .value = value});
+    }
+    ASSERT_TRUE(data_->Apply(batch).ok());
+    ASSERT_TRUE(data_->Flush().ok());
+  }
+  const auto count_files = [this] {
+    std::vector<std::string> names;
+    EXPECT_TRUE(volume_.GetChildren(folder_.Sub("data"), &names).ok());
+    return std::ranges::count_if(names, [](const auto& name) { return name.ends_with(".sst"); });
+  };
+  const auto before = count_files();
+  compactions_->on_begin = [this] { volume_.free_units = 0; };
+  EXPECT_TRUE(absl::IsResourceExhausted(space_.Compact(DiskSpace::Store::kData, "", "")));
+  EXPECT_EQ(count_files(), before);
 }
 
 TEST_F(DiskSpaceTest, ARewriteDoesNotWaitForTheEntriesBehindIt) {

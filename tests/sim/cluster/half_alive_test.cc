@@ -233,7 +233,7 @@ class DeadNodeTest : public ::testing::Test, protected OperatedNodes {
   }
 };
 
-// The owners are far from each other, and the nodes that could stand in are near.
+// The owners are slow to answer, and the nodes that could stand in are not.
 TEST_F(DeadNodeTest, AStandInHidesNoKeyThatAnOwnerCouldShow) {
   FoundWith({.replication = client::Replication::kQuorum,
              .replicas = 3,
@@ -248,12 +248,13 @@ TEST_F(DeadNodeTest, AStandInHidesNoKeyThatAnOwnerCouldShow) {
     ++other;
   }
   cluster_.Crash(owners[0], CrashKind::kPowerLoss);
+  scheduler_.RunFor(5 * kSecond);
+  // A node that had measured this delay would wait for it before it asked a stand-in.
   for (const uint32_t owner : {owners[1], owners[2]}) {
     network_.SetRule(
         SimCluster::AddressOf(owner), SimCluster::AddressOf(other),
         {.delay_min = std::chrono::milliseconds(200), .delay_max = std::chrono::milliseconds(200)});
   }
-  scheduler_.RunFor(5 * kSecond);
   kv::v1::GetRequest get;
   get.mutable_header()->set_keyspace(kExpiring);
   get.set_key(KeyOf(0));

@@ -246,6 +246,22 @@ TEST_F(RepartitionTest, ASloppyKeyspaceWaitsForItsHintsAndACancellationRestoresI
   ExpectKeys(kExpiring, kKeys, kBulk);
 }
 
+TEST_F(RepartitionTest, TheNewestRecordIsCopiedWhicheverOwnerMissedIt) {
+  cluster_.SetRepair(false);
+  FoundWith({.replication = client::Replication::kQuorum, .replicas = 4, .partitions = 1});
+  WriteKeys(kExpiring, 4, "old");
+  for (int key = 0; key < 4; ++key) {
+    cluster_.Crash(key + 1, CrashKind::kProcess);
+    scheduler_.RunFor(5 * kSecond);
+    ASSERT_TRUE(Write(kExpiring, KeyOf(key), ValueOf("new", key)).ok());
+    scheduler_.RunFor(10 * kSecond);  // until nobody retries it
+    ASSERT_TRUE(cluster_.Start(key + 1).ok());
+    scheduler_.RunFor(5 * kSecond);
+  }
+  Repartition({.partitions = 2});
+  ExpectKeys(kExpiring, 4, "new");
+}
+
 TEST_F(RepartitionTest, SiblingsAndTheirContextsSurvive) {
   FoundWith({.replication = client::Replication::kQuorum,
              .partitions = 1,
