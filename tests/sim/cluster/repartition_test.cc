@@ -135,6 +135,29 @@ TEST_F(RepartitionTest, VersionsAndSessionsGoOnAboveThoseOfAFastClock) {
   EXPECT_GT(Write(kExpiring, "k", "w").version, first.version);
 }
 
+TEST_F(RepartitionTest, APartitionWithALockedKeyIsNotFenced) {
+  FoundWith({.partitions = 1});
+  WriteKeys(kExpiring, 1, "v");
+  const uint64_t group = Current().partitions(0).group_id();
+  const auto apply = [&](const internal::v1::Command& command) {
+    return Await<absl::StatusOr<WriteAnswer>>([&](auto done) {
+             cluster_.node(MachineLeading(group))
+                 ->replica_host()
+                 ->Write(GroupId(group), command, {.deadline = MonotonicTime::max()}, done);
+           })
+        .status();
+  };
+  internal::v1::Command command;
+  command.mutable_transaction()->set_kind(internal::v1::TransactionCommand::KIND_PREPARE);
+  command.mutable_batch()->set_atomic(true);
+  command.mutable_batch()->add_steps()->mutable_put()->set_key("locked");
+  ASSERT_TRUE(apply(command).ok());
+  command.Clear();
+  command.mutable_copy()->set_kind(internal::v1::CopyCommand::KIND_FENCE);
+  EXPECT_THAT(std::string(apply(command).message()), HasSubstr("an unfinished transaction"));
+  EXPECT_FALSE(IsFenced());
+}
+
 TEST_F(RepartitionTest, AScanContinuesFromItsToken) {
   Begin(kNotKept, /*partitions=*/8);
   WriteKeys(kExpiring, 9, std::string(40, 'v'));
