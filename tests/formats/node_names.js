@@ -1,30 +1,32 @@
 // Prints the public API of the built Node.js package, as in node_names.txt: its declarations, and what it exports
 // when it runs. Each line is one fact that a program may rely on. A compatible change only adds lines, or alternatives
 // to a line with "takes".
+const { createRequire } = require("node:module");
 const path = require("node:path");
 
 const PACKAGE = path.join(__dirname, "../../client/node");
-const ts = require(path.join(PACKAGE, "node_modules/typescript"));
+const ts = createRequire(`${PACKAGE}/`)("typescript/sync");
 
 const index = path.join(PACKAGE, "dist/index.d.ts");
-const program = ts.createProgram([index], {
+using api = new ts.API();
+const program = api.createProgram([index], {
   strict: true,
-  target: ts.ScriptTarget.ES2022,
-  module: ts.ModuleKind.Node16,
+  module: ts.ModuleKind.NodeNext,
+  types: ["node"],
   typeRoots: [path.join(PACKAGE, "node_modules/@types")],
 });
-const checker = program.getTypeChecker();
+const { checker } = program.getProject();
 const names = new Set();
 
 const text = (type) => checker.typeToString(type, undefined, ts.TypeFormatFlags.NoTruncation);
-const alternatives = (type) => (type.isUnion() ? type.types : [type]);
+const alternatives = (type) => (type.isUnionType() ? type.getTypes() : [type]);
 const union = (type) => alternatives(type).map(text).sort().join(" | ");
 const isOptional = (symbol) => (symbol.flags & ts.SymbolFlags.Optional) !== 0;
 
 /** An object whose properties are all optional, whether its type has a name or not. */
 function isOptions(type) {
   const properties = type.getProperties();
-  const isObject = (type.flags & ts.TypeFlags.Object) !== 0 || type.isIntersection();
+  const isObject = (type.flags & ts.TypeFlags.Object) !== 0 || type.isIntersectionType();
   return isObject && properties.length > 0 && properties.every(isOptional);
 }
 
@@ -42,9 +44,9 @@ function addInput(name, type) {
 function addCalls(name, signatures) {
   signatures.forEach((signature, overload) => {
     const call = overload === 0 ? name : `${name}#${overload + 1}`;
-    const required = signature.declaration.parameters.filter((each) => !checker.isOptionalParameter(each));
+    const required = signature.declaration.resolve().parameters.filter((each) => !checker.isOptionalParameter(each));
     names.add(`${call} needs ${required.length} and returns ${union(signature.getReturnType())}`);
-    signature.parameters.forEach((each, position) => {
+    signature.getParameters().forEach((each, position) => {
       addInput(`${call} ${position + 1}`, checker.getTypeOfSymbol(each));
     });
   });
@@ -52,7 +54,7 @@ function addCalls(name, signatures) {
 
 function addMembers(name, type) {
   for (const member of type.getProperties()) {
-    const isOwn = member.declarations?.some((each) => each.getSourceFile().fileName.startsWith(`${PACKAGE}/dist/`));
+    const isOwn = member.declarations?.some((each) => each.path.startsWith(`${PACKAGE}/dist/`));
     if (!isOwn || member.name.startsWith("#")) continue;
     const full = `${name}.${member.name.replace(/^__@(\w+)@\d+$/, "[Symbol.$1]")}`;
     const memberType = checker.getTypeOfSymbol(member);
@@ -63,7 +65,7 @@ function addMembers(name, type) {
 
 function addValue(name, type) {
   const isPublic = ({ declaration }) =>
-    declaration && (ts.getCombinedModifierFlags(declaration) & ts.ModifierFlags.Private) === 0;
+    declaration && (declaration.resolve().modifierFlags & ts.ModifierFlags.Private) === 0;
   addCalls(name, type.getCallSignatures());
   addCalls(`new ${name}`, type.getConstructSignatures().filter(isPublic));
   if (type.getConstructSignatures().length === 0) addMembers(name, type);
@@ -74,7 +76,7 @@ for (const exported of checker.getExportsOfModule(checker.getSymbolAtLocation(pr
   if (symbol.flags & ts.SymbolFlags.Value) addValue(exported.name, checker.getTypeOfSymbol(symbol));
   if (symbol.flags & ts.SymbolFlags.Type) {
     const type = checker.getDeclaredTypeOfSymbol(symbol);
-    if (type.isUnion() || isOptions(type)) addInput(`type ${exported.name}`, type);
+    if (type.isUnionType() || isOptions(type)) addInput(`type ${exported.name}`, type);
     else addMembers(exported.name, type);
   }
 }

@@ -87,9 +87,11 @@ def unpack(release: Release, target: pathlib.Path, *paths: str) -> None:
 def unpack_packages(release: Release, target: pathlib.Path) -> None:
     """The Python and Node.js packages, ready for use, and their drivers (libraries.py)."""
     unpack(release, target, "client/python", "client/node", *DRIVERS)
-    modules = target / "client/node/node_modules"
-    modules.symlink_to(ROOT / "client/node/node_modules")
-    subprocess.run([modules / ".bin/tsc", "--project", modules.parent, "--noCheck"], check=True)
+    # With the versions of its own lock file, as its users have them.
+    package = target / "client/node"
+    subprocess.run(["npm", "ci", "--ignore-scripts", "--no-audit", "--no-fund", "--prefer-offline", "--silent"],
+                   cwd=package, check=True)
+    subprocess.run([package / "node_modules/.bin/tsc", "--project", package, "--noCheck"], check=True)
 
 
 def folder(release: Release) -> pathlib.Path:

@@ -85,8 +85,8 @@ def main() -> int:
             run_example(directory, "node", shutil.copy(ROOT / "examples/node/shop.mjs", directory))
             # The package's types must be complete without its sources.
             shutil.copy(directory / "shop.mjs", directory / "typed.mts")
-            run(ROOT / "client/node/node_modules/.bin/tsc", "--noEmit", "--strict", "--module", "node16", "--target",
-                "es2022", "--types", "node", "typed.mts", cwd=directory)
+            run(ROOT / "client/node/node_modules/.bin/tsc", "--noEmit", "--strict", "--module", "nodenext",
+                "--types", "node", "typed.mts", cwd=directory)
         run("/usr/bin/python3", "-B", ROOT / "tests/integration/web_servers_test.py", cwd=home)
         if not conda_forge.install(CONDA, *CONDA_PACKAGES):
             print("missing capability: micromamba, for the newest gRPC; the packages passed with Debian's")

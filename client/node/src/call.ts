@@ -112,7 +112,7 @@ export class Call {
   async run<T>(attempt: (header: Fields) => Promise<T>, repeat?: Repeat): Promise<T> {
     const stopListening = onAbort(this.spec.signal, () => this.#abort());
     try {
-      for (let pause: number | undefined = 0; ; ) {
+      for (let pause: number | undefined = 0; ;) {
         try {
           if (pause > 0 && !this.spec.signal?.aborted) await sleep(pause, this);
           const patience = this.#patience();

@@ -236,7 +236,7 @@ export class Keyspace {
     const deleter = fresh.#options.quorum === "each" ? fresh : this;
     let [count, hasDeleted] = [0, false];
     try {
-      for (let cursor: string | null = ""; cursor !== null; ) {
+      for (let cursor: string | null = ""; cursor !== null;) {
         const page: Page = await fresh.page({ ...range, cursor });
         const keys = page.entries.map((entry) => entry.keyBuffer);
         count += await deleter.deleteMany(keys, options);
@@ -335,7 +335,7 @@ export class Keyspace {
     const [range, reverse, signal] = [intersected(rangeOf(options)), Boolean(options.reverse), this.#signal(options)];
     const request: Fields = { ...range, reverse, page_token: token, single_page: true };
     const spec = { keyspace: this.name, featureLevel: reverse ? FEATURE_LEVEL_OF_REVERSE : 0, signal };
-    for (let left = limit; left > 0; ) {
+    for (let left = limit; left > 0;) {
       const call = new Call(this.#cluster, Math.min(this.timeoutMs, end - now()), spec);
       request.limit = left === Infinity ? 0 : left;
       const page = await call.run((header) =>

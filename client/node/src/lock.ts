@@ -169,7 +169,7 @@ export class Waiter {
   }
 
   async #wait(hasQueue: boolean): Promise<Lease | undefined> {
-    for (let failures = 0; ; ) {
+    for (let failures = 0; ;) {
       try {
         const blocker = hasQueue ? await this.#ahead() : undefined;
         const lease = blocker ? undefined : await this.#take(this.#key, this.#value, this.#ttlMs);

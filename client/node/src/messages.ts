@@ -1,6 +1,6 @@
 // The messages of proto/kv/v1, with types for the fields that the library reads.
 import { Root, type Type } from "protobufjs";
-import { FileDescriptorSet } from "protobufjs/ext/descriptor";
+import "protobufjs/ext/descriptor";
 import { DESCRIPTORS } from "./descriptors";
 
 /** A 64-bit number, as protobufjs reads and writes it. */
@@ -101,9 +101,7 @@ export interface Method<Response> {
   decode: (bytes: Buffer) => Response;
 }
 
-const root = (Root as unknown as { fromDescriptor(set: unknown): Root })
-  .fromDescriptor(FileDescriptorSet.decode(Buffer.from(DESCRIPTORS, "base64")))
-  .resolveAll() as Root;
+const root = Root.fromDescriptor(Buffer.from(DESCRIPTORS, "base64"), { keepCase: true }).resolveAll() as Root;
 
 export function messageType(name: string): Type {
   return root.lookupType(`kv.v1.${name}`);

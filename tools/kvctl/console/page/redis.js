@@ -30,7 +30,7 @@ const pageOf = (columns, rows, next) => ({
   next,
 });
 
-/** @type {(place: object, kind: keyof KINDS) => Content} */
+/** @type {(place: object, kind: keyof typeof KINDS) => Content} */
 function elements(place, kind) {
   const { title, hint, columns } = KINDS[kind];
   const opened = h("div");
