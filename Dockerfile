@@ -13,8 +13,11 @@ ARG DEBIAN=bookworm
 FROM debian:${DEBIAN}-slim AS build
 WORKDIR /src
 # Before the sources, so that a change of them does not install the packages again.
-COPY tools/setup tools/setup
-RUN tools/setup build
+COPY --from=docker.io/mambaorg/micromamba:2 /usr/bin/micromamba /usr/local/bin/
+COPY tools/setup tools/toolchain tools/
+RUN apt-get update && apt-get install -y --no-install-recommends ca-certificates \
+ && tools/toolchain \
+ && tools/setup build
 COPY . .
 RUN cmake --preset release \
  && cmake --build --preset release --target kvd kvctl \

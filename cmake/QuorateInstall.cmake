@@ -57,6 +57,29 @@ foreach(program kvd kvctl)
 endforeach()
 install(TARGETS kvd RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR} COMPONENT server ${by_name})
 install(TARGETS kvctl RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR} COMPONENT cli ${by_name})
+
+# The C++ runtime of a compiler that is not the system's is missing on the machines that only run the programs. So
+# each program brings a copy, and its package needs no other.
+separate_arguments(compiler_flags UNIX_COMMAND "${CMAKE_CXX_COMPILER_ARG1} ${CMAKE_CXX_FLAGS}")
+foreach(library libstdc++.so.6 libgcc_s.so.1)
+  execute_process(COMMAND ${CMAKE_CXX_COMPILER} ${compiler_flags} -print-file-name=${library}
+    OUTPUT_VARIABLE path OUTPUT_STRIP_TRAILING_WHITESPACE COMMAND_ERROR_IS_FATAL ANY)
+  file(REAL_PATH ${path} path)
+  if(NOT EXISTS ${path} OR path MATCHES "^(/usr)?/lib(64|/${CMAKE_LIBRARY_ARCHITECTURE})?/[^/]+$")
+    continue()
+  endif()
+  set(copy ${PROJECT_BINARY_DIR}/cmake/${library})
+  execute_process(COMMAND ${CMAKE_STRIP} --strip-unneeded -o ${copy} ${path} COMMAND_ERROR_IS_FATAL ANY)
+  foreach(pair kvd:server kvctl:cli)
+    string(REPLACE ":" ";" pair ${pair})
+    list(POP_FRONT pair program component)
+    install(FILES ${copy} DESTINATION lib/quorate/${program} COMPONENT ${component} ${by_name})
+    file(RELATIVE_PATH folder ${CMAKE_INSTALL_FULL_BINDIR} ${CMAKE_INSTALL_PREFIX}/lib/quorate/${program})
+    # Otherwise CMake reserves room for the path with empty entries, which mean the current directory.
+    set_target_properties(${program} PROPERTIES INSTALL_RPATH $ORIGIN/${folder} BUILD_WITH_INSTALL_RPATH ON)
+  endforeach()
+endforeach()
+
 install(FILES deploy/kvd.toml deploy/systemd/backup.env
   DESTINATION ${CMAKE_INSTALL_DOCDIR}/examples COMPONENT server ${by_name})
 set(QUORATE_BINDIR ${CMAKE_INSTALL_FULL_BINDIR})

@@ -43,7 +43,8 @@ set(CPACK_DEBIAN_DEV_PACKAGE_NAME libquorate-dev)
 set(CPACK_DEBIAN_DEV_PACKAGE_SECTION libdevel)
 set(CPACK_COMPONENT_DEV_DESCRIPTION "distributed key-value store: the C++ client library
 Headers, archives, CMake and pkg-config files of the client library of Quorate,
-its gRPC interface, and a node that runs inside unit tests.")
+its gRPC interface, and a node that runs inside unit tests. Linking it needs
+GCC 16 or later.")
 # What a program that links the archive needs, which dpkg-shlibdeps cannot see.
 set(CPACK_DEBIAN_DEV_PACKAGE_DEPENDS "libgrpc++-dev, libprotobuf-dev, protobuf-compiler, \
 protobuf-compiler-grpc, libabsl-dev, libfmt-dev, libssl-dev, libxxhash-dev")

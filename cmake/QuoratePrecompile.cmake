@@ -1,19 +1,25 @@
 # Precompiles precompiled.h once for each set of flags, and lets all targets with those flags share the result.
 #
 # A precompiled header contains its own path, so with target_precompile_headers no clone could use another's entries
-# in the compiler cache. Here each build folder makes its own, and ccache hashes a file NAME.pch.sum in its place
+# in the compiler cache. Here each build folder makes its own, and ccache hashes a file NAME.h.gch.sum in its place
 # (pch_external_checksum), which is the same in all clones.
-option(QUORATE_PRECOMPILE "Precompile common headers, for Clang only; needs Ninja and system-wide libraries" OFF)
+option(QUORATE_PRECOMPILE "Precompile common headers; needs Ninja and system-wide libraries" OFF)
 
 # Sets `out` to the precompiled header for the flags that follow.
 function(quorate_precompiled_header out)
   string(TOUPPER "${CMAKE_BUILD_TYPE}" type)
   separate_arguments(flags UNIX_COMMAND "${CMAKE_CXX_FLAGS} ${CMAKE_CXX_FLAGS_${type}}")
-  list(APPEND flags ${ARGN} -std=c++${CMAKE_CXX_STANDARD} -fPIC -pthread -DFMT_SHARED -fpch-instantiate-templates
-    -Xclang -fno-pch-timestamp -x c++-header ${PROJECT_SOURCE_DIR}/cmake/precompiled.h)
+  list(APPEND flags ${ARGN} -std=c++${CMAKE_CXX_STANDARD} -Wno-cpp)
+  if(CMAKE_CXX_COMPILER_ID MATCHES "Clang")
+    list(APPEND flags -fpch-instantiate-templates -Xclang -fno-pch-timestamp)
+    set(expand_includes -frewrite-includes)
+  else()
+    set(expand_includes -fdirectives-only)
+  endif()
+  list(APPEND flags -x c++-header ${PROJECT_SOURCE_DIR}/cmake/precompiled.h)
   string(REPLACE "${PROJECT_SOURCE_DIR}" "" name "${flags}")
   string(MD5 name "${name}")
-  set(header ${PROJECT_BINARY_DIR}/precompiled/${name}.pch)
+  set(header ${PROJECT_BINARY_DIR}/precompiled/${name}.h.gch)
   set(${out} ${header} PARENT_SCOPE)
   get_source_file_property(has_rule ${header} GENERATED)
   if(has_rule)
@@ -21,7 +27,7 @@ function(quorate_precompiled_header out)
   endif()
   # The checksum covers the compiler's version and the text of all headers. Their times would not show an upgrade,
   # since a package's files keep the time at which it was built.
-  execute_process(COMMAND ${CMAKE_CXX_COMPILER} ${flags} -E -P -frewrite-includes COMMAND sha256sum
+  execute_process(COMMAND ${CMAKE_CXX_COMPILER} ${flags} -E -P ${expand_includes} COMMAND sha256sum
     OUTPUT_VARIABLE checksum COMMAND_ERROR_IS_FATAL ANY)
   execute_process(COMMAND ${CMAKE_CXX_COMPILER} --version OUTPUT_VARIABLE version COMMAND_ERROR_IS_FATAL ANY)
   file(CONFIGURE OUTPUT ${header}.sum CONTENT "${checksum}${version}")
@@ -43,17 +49,25 @@ function(quorate_precompile folder)
       get_target_property(${property} ${target} ${property})
     endforeach()
     set(flags ${COMPILE_OPTIONS})
-    list(FILTER flags INCLUDE REGEX "^-(O|fsanitize=|include)")
+    list(FILTER flags INCLUDE REGEX "^-(O|Wpedantic|fsanitize=|include)")
     if(NDEBUG IN_LIST COMPILE_DEFINITIONS)
       list(APPEND flags -DNDEBUG)
     endif()
+    # A compiler accepts the header only if the source agrees with it on these.
+    set(shared -fPIC -pthread -DFMT_SHARED)
     if(GTest::gmock_main IN_LIST LINK_LIBRARIES)
-      # GoogleTest's package gives this definition to every test.
-      list(APPEND flags -DGTEST_HAS_PTHREAD=1)
+      # GoogleTest's package gives the first definition to every test.
+      list(APPEND shared -DGTEST_HAS_PTHREAD=1 -DQUORATE_PRECOMPILE_FOR_TESTS)
     endif()
-    quorate_precompiled_header(header ${flags})
-    # Clang accepts the header only if the source agrees with it on -fPIC and -pthread.
-    target_compile_options(${target} PRIVATE -fPIC -pthread "SHELL:-include-pch \"${header}\"")
+    quorate_precompiled_header(header ${flags} ${shared})
+    target_compile_options(${target} PRIVATE ${shared})
+    if(CMAKE_CXX_COMPILER_ID MATCHES "Clang")
+      target_compile_options(${target} PRIVATE "SHELL:-include-pch \"${header}\"")
+    else()
+      # GCC is given NAME.h, which does not exist, and takes NAME.h.gch in its place or says why it cannot.
+      cmake_path(REMOVE_EXTENSION header LAST_ONLY OUTPUT_VARIABLE included)
+      target_compile_options(${target} PRIVATE -Winvalid-pch "SHELL:-include \"${included}\"")
+    endif()
     list(FILTER SOURCES INCLUDE REGEX "\\.cc$")
     foreach(source ${SOURCES})
       cmake_path(ABSOLUTE_PATH source BASE_DIRECTORY ${folder})

@@ -10,6 +10,8 @@ function(quorate_compile_options target)
   target_compile_options(${target} PRIVATE
     -Wall -Wextra -Wpedantic $<$<BOOL:${QUORATE_WERROR}>:-Werror> -Wshadow -Wnon-virtual-dtor
     -Woverloaded-virtual -Wimplicit-fallthrough -fno-omit-frame-pointer)
+  # Debian's Abseil includes <ciso646>, which answers with a #warning.
+  target_compile_options(${target} PRIVATE -Wno-cpp)
   if(CMAKE_CXX_COMPILER_ID MATCHES "Clang")
     target_compile_options(${target} PRIVATE -Wthread-safety)
   elseif(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
@@ -214,8 +216,7 @@ function(quorate_fuzz name)
 endfunction()
 
 # quorate_proto(NAME [GRPC] PROTOS a.proto… DEPENDS lib…)
-# Own rule instead of protobuf_generate: CMake 3.25's writes protos below a
-# folder to the wrong place, and with a DEPFILE protoc reruns for ever unless
+# Own rule instead of protobuf_generate: with a DEPFILE, protoc reruns for ever unless
 # the first OUTPUT is the first file that the DEPFILE names.
 function(quorate_proto name)
   cmake_parse_arguments(ARG "GRPC" "" "PROTOS;DEPENDS" ${ARGN})

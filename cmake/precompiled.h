@@ -38,7 +38,7 @@
 #include <grpcpp/impl/codegen/proto_utils.h>
 #endif
 
-#ifdef GTEST_HAS_PTHREAD
+#ifdef QUORATE_PRECOMPILE_FOR_TESTS
 #include <gmock/gmock.h>
 #include <rocksdb/db.h>
 #endif

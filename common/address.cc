@@ -40,7 +40,7 @@ std::string FaultOfAddress(std::string_view text) {
   const std::string_view port = text.substr(colon + 1);
   if (host.size() > 2 && host.front() == '[' && host.back() == ']') {
     host = host.substr(1, host.size() - 2);
-  } else if (host.find(':') != std::string_view::npos) {
+  } else if (host.contains(':')) {
     return "put an IPv6 address in brackets, as in [::1]:7400";
   }
   if (!IsPort(port)) {

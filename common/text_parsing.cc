@@ -102,7 +102,7 @@ absl::StatusOr<uint64_t> ParseSize(std::string_view text) {
   const std::string_view digits = TakeRunOf("0123456789.", &rest);
   const std::optional<double> number = ParsePlainNumber(digits);
   const uint64_t unit = BytesOfUnit(LowerCaseOf(rest));
-  const bool is_whole = digits.find('.') == std::string_view::npos;
+  const bool is_whole = !digits.contains('.');
   // In some locales, "1.000" means a thousand.
   if (!number || unit == 0 || (unit == 1 && !is_whole) ||
       *number * static_cast<double>(unit) >= kMost) {

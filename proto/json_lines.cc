@@ -168,10 +168,9 @@ absl::Status TakeOperation(Json& json, OperationKind kind, kv::v1::BatchOperatio
 }
 
 std::string WhyNoObject(std::string_view line) {
-  if (line.find('\0') != std::string_view::npos || !IsUtf8(line)) {
-    return fmt::format(
-        "not a JSON object: the text seems to be {}; convert it to UTF-8",
-        line.find('\0') != std::string_view::npos ? "UTF-16" : "Latin-1 or the like");
+  if (line.contains('\0') || !IsUtf8(line)) {
+    return fmt::format("not a JSON object: the text seems to be {}; convert it to UTF-8",
+                       line.contains('\0') ? "UTF-16" : "Latin-1 or the like");
   }
   return "not a JSON object: write each operation whole on one line, as `jq -c` does";
 }

@@ -4,7 +4,7 @@ namespace quorate::raft {
 namespace {
 
 bool Contains(const std::vector<ReplicaId>& list, ReplicaId replica) {
-  return std::find(list.begin(), list.end(), replica) != list.end();
+  return std::ranges::contains(list, replica);
 }
 
 }  // namespace

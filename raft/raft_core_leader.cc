@@ -136,7 +136,7 @@ absl::Status RaftCore::TransferLeadership(ReplicaId target, MonotonicTime now) {
     return absl::UnavailableError("not the leader");
   }
   const std::vector<ReplicaId>& voters = configuration().voters;
-  if (target == config_.self || std::find(voters.begin(), voters.end(), target) == voters.end()) {
+  if (target == config_.self || !std::ranges::contains(voters, target)) {
     return absl::InvalidArgumentError("the target must be a voter other than the leader");
   }
   if (const Progress* progress = replication_.Find(target); progress && progress->returning()) {

@@ -111,7 +111,7 @@ absl::StatusOr<PrivateKey> ParsePrivateKey(std::string_view pem) {
     return PrivateKey(key, EVP_PKEY_free);
   }
   return absl::InvalidArgumentError(
-      pem.find("ENCRYPTED") != std::string_view::npos
+      pem.contains("ENCRYPTED")
           ? "is protected by a passphrase; remove it with `openssl pkey -in FILE`"
           : "holds no private key in PEM");
 }
@@ -258,8 +258,7 @@ absl::Status UntrustedChainError(const Certificates& chain,
 
 absl::Status CheckNamedNode(const Certificate& certificate) {
   const std::vector<std::string> hosts = certificate.hosts();
-  if (certificate.name() == kNodeName &&
-      std::find(hosts.begin(), hosts.end(), kNodeName) != hosts.end()) {
+  if (certificate.name() == kNodeName && std::ranges::contains(hosts, kNodeName)) {
     return absl::OkStatus();
   }
   return absl::UnauthenticatedError(fmt::format(

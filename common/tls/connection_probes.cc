@@ -145,7 +145,7 @@ std::string CauseInHandshake(const TlsSocket& tls, const TlsMaterial& own, WallS
   }
   const std::vector<std::string> trusted = tls.ServerAuthorities();
   const auto leads_there = [&](const Certificate& link) {
-    return std::find(trusted.begin(), trusted.end(), link.issuer()) != trusted.end();
+    return std::ranges::contains(trusted, link.issuer());
   };
   status = own.chain.front().CheckTime(now);
   if (!trusted.empty() && std::none_of(own.chain.begin(), own.chain.end(), leads_there)) {

@@ -40,7 +40,7 @@ absl::Status InFile(const std::string& path, const absl::Status& status) {
 }
 
 absl::StatusOr<std::string> ReadPemFile(const std::string& path) {
-  if (path.find("-----BEGIN") != std::string::npos) {
+  if (path.contains("-----BEGIN")) {
     return absl::InvalidArgumentError(
         "expected a file name, but got the key or certificate itself");
   }

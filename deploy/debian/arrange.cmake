@@ -7,7 +7,7 @@ set(source ${CPACK_QUORATE_SOURCE_DIR})
 # The units for these very paths, where Debian 12's helpers look for units.
 set(QUORATE_BINDIR /usr/bin)
 set(QUORATE_DOCDIR /usr/share/doc/quorate-server)
-file(REMOVE_RECURSE ${server}/usr/lib)
+file(REMOVE_RECURSE ${server}/usr/lib/systemd)
 foreach(template quorate.service.in quorate-backup.service.in quorate-backup.timer)
   string(REGEX REPLACE "\\.in$" "" unit ${template})
   configure_file(${source}/deploy/systemd/${template} ${server}/lib/systemd/system/${unit}

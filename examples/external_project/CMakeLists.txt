@@ -1,6 +1,6 @@
 # examples/hello, built after the client library has been built and installed into this build's folder:
 #   cmake -S . -B build -D QUORATE_URL=where/you/cloned/it/from
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(hello LANGUAGES CXX)
 
 set(QUORATE_URL "" CACHE STRING "Git URL of Quorate")

@@ -90,9 +90,7 @@ class Explainer {
     }
   }
 
-  [[nodiscard]] bool WillOwn(NodeId node) const {
-    return std::find(owners_.begin(), owners_.end(), node) != owners_.end();
-  }
+  [[nodiscard]] bool WillOwn(NodeId node) const { return std::ranges::contains(owners_, node); }
 
   void Add(const kv::v1::Node& node, kv::v1::NodeExplanation* explanation) const {
     const NodeId id(node.node_id());

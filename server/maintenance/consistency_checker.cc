@@ -183,7 +183,7 @@ std::vector<ConsistencyChecker::Differing> ConsistencyChecker::ListDiffering() c
     for (const auto* const list :
          {&placed.placement->replicas(), &placed.placement->read_replicas()}) {
       for (const kv::v1::ReplicaRef& replica : *list) {
-        if (std::find(replicas.begin(), replicas.end(), replica.incarnation()) != replicas.end()) {
+        if (std::ranges::contains(replicas, replica.incarnation())) {
           all.push_back({.group = id, .node = NodeId(replica.node_id()), .index = group.index});
         }
       }

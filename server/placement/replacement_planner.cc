@@ -111,8 +111,7 @@ class ReplacementPlanner {
       staying.clear();
       for (const NodeId owner : owners) {
         const std::optional<NodeIndex> index = nodes_.IndexOf(owner);
-        if (index.has_value() &&
-            std::find(staying.begin(), staying.end(), *index) == staying.end()) {
+        if (index.has_value() && !std::ranges::contains(staying, *index)) {
           staying.push_back(*index);
         }
       }
@@ -225,7 +224,7 @@ class ReplacementPlanner {
     size_t full = 0;
     NodeId first;
     for (NodeIndex node = 0; node < takes.size(); ++node) {
-      if (takes[node] && std::find(owners.begin(), owners.end(), node) == owners.end()) {
+      if (takes[node] && !std::ranges::contains(owners, node)) {
         first = full++ == 0 ? nodes_.IdOf(node) : first;
       }
     }

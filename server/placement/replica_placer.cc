@@ -10,7 +10,7 @@ namespace quorate {
 namespace {
 
 bool IsAmong(const std::vector<NodeIndex>& owners, NodeIndex node) {
-  return std::find(owners.begin(), owners.end(), node) != owners.end();
+  return std::ranges::contains(owners, node);
 }
 
 }  // namespace

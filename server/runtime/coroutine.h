@@ -3,10 +3,6 @@
 // A coroutine runs on the event loop of its CoroutineScope, and always resumes in a new task of
 // that loop, so seeds replay and stacks stay flat. Any co_await may be its last: cancellation
 // destroys its local variables there.
-//
-// GCC 12 miscompiles co_await inside a condition, and destroys aggregates and lambda captures in
-// its operand twice. So write a bare co_await only as a whole statement, initializer or return
-// value, with no braces in it except a [&] lambda. CO_TRY and CO_ASSIGN accept any operand.
 #ifndef SERVER_RUNTIME_COROUTINE_H_
 #define SERVER_RUNTIME_COROUTINE_H_
 

@@ -61,6 +61,12 @@ class CoroutineTest : public ::testing::Test {
     CO_TRY(Do([text, token = token_] { EXPECT_EQ(text, "short"); }));
     co_return absl::OkStatus();
   }
+  Coroutine<> PassTemporariesInAnExpression() {
+    if ((co_await TextOf({.token = token_, .text = "short"})).value_or("") != "short") {
+      co_return absl::InternalError("the text was lost");
+    }
+    co_return co_await Do([token = token_] { EXPECT_NE(token, nullptr); });
+  }
   Coroutine<> Record(Coroutine<> coroutine) {
     const absl::Status status = co_await coroutine;
     result_ = status;
@@ -135,6 +141,14 @@ TEST_F(CoroutineTest, ErrorSkipsTheRestOfEveryCaller) {
 
 TEST_F(CoroutineTest, MacrosDestroyTemporariesOnce) {
   Spawn(PassTemporaries());
+  clock_.RunDue();
+  EXPECT_EQ(result_, absl::OkStatus());
+  EXPECT_EQ(TokensHeld(), 0);
+}
+
+// Compilers have got this wrong.
+TEST_F(CoroutineTest, ABareAwaitDestroysTemporariesOnce) {
+  Spawn(PassTemporariesInAnExpression());
   clock_.RunDue();
   EXPECT_EQ(result_, absl::OkStatus());
   EXPECT_EQ(TokensHeld(), 0);

@@ -59,7 +59,7 @@ void RunAtomicBatch(const ServiceContext* context, BatchPlan plan, Callback<Batc
   for (const BatchOperation& operation : plan.request.operations()) {
     gets.push_back(operation.has_get());
   }
-  if (std::find(gets.begin(), gets.end(), false) == gets.end()) {
+  if (!std::ranges::contains(gets, false)) {
     ReadAtomically(context, group, std::move(plan), std::move(done));
     return;
   }

@@ -165,9 +165,8 @@ absl::Status CheckCurrentFile(rocksdb::Env* env, const std::string& path) {
 absl::Status OpenError(const rocksdb::Status& status, const std::string& path) {
   const std::string text = status.ToString();
   // The words of rocksdb's PosixFileSystem::LockFile, and of its memory file system.
-  if (text.find("lock hold by current process") != std::string::npos ||
-      text.find("While lock file") != std::string::npos ||
-      text.find("lock is already held") != std::string::npos) {
+  if (text.contains("lock hold by current process") || text.contains("While lock file") ||
+      text.contains("lock is already held")) {
     return absl::AbortedError(
         fmt::format("{} is in use by another process. Stop it, or use another data directory ({})",
                     path, text));

@@ -20,8 +20,8 @@ NodeId ReplicaChoice::Next(const kv::v1::PartitionPlacement& placement, NodeId s
       // An incoming replica may be far behind.
       const bool is_nearer =
           rank == best_rank && replicas != &placement.coming() && trips.To(node) < trips.To(best);
-      if ((rank > best_rank || is_nearer) &&
-          std::find(failed_.begin(), failed_.end(), node) == failed_.end() && seems_alive(node)) {
+      if ((rank > best_rank || is_nearer) && !std::ranges::contains(failed_, node) &&
+          seems_alive(node)) {
         best = node;
         best_rank = rank;
       }

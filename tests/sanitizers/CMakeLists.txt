@@ -3,7 +3,7 @@ if(NOT QUORATE_SANITIZE)
 endif()
 
 # Without llvm-symbolizer reports show addresses only. The plain name may belong to an older LLVM.
-find_program(QUORATE_SYMBOLIZER NAMES llvm-symbolizer-19 llvm-symbolizer)
+find_program(QUORATE_SYMBOLIZER NAMES llvm-symbolizer-22 llvm-symbolizer)
 set(symbolizer)
 if(QUORATE_SYMBOLIZER)
   set(symbolizer external_symbolizer_path=${QUORATE_SYMBOLIZER})

@@ -13,6 +13,7 @@ What was clean is not looked at again (verdicts.py).
 """
 
 import concurrent.futures
+import functools
 import os
 import pathlib
 import subprocess
@@ -37,7 +38,7 @@ def language_arguments(arguments, left_out=WITH_VALUE):
             skip = not skip
         elif argument.startswith("-") and argument not in ("-c", "-MD"):
             kept.append(argument)
-        elif kept and kept[-1] in ("-I", "-isystem", "-include", "-include-pch"):
+        elif kept and kept[-1] in ("-I", "-isystem", "-include"):
             kept.append(argument)
     return kept
 
@@ -51,7 +52,7 @@ def bundles(commands):
     """Lists of (source, output) that are compiled as one, and the arguments that they are compiled with."""
     units = {}
     for source, arguments, output in commands:
-        flags = language_arguments(arguments, (*WITH_VALUE, "-include-pch"))
+        flags = language_arguments(arguments, (*WITH_VALUE, "-include"))
         units.setdefault(output, ([], flags))[0].append((source, output))
     return units.values()
 
@@ -66,6 +67,12 @@ def select(units: list, changed: set[str] | None) -> list:
     return [units[index] for index in chosen]
 
 
+@functools.cache
+def gcc_folder() -> str:
+    """Where the compiler's C++ library is. Left to itself, Clang takes Debian's older one."""
+    return os.path.dirname(subprocess.check_output(["g++", "-print-libgcc-file-name"], text=True))
+
+
 def tidy(build, sources, arguments, name):
     root = os.getcwd()
     unit = os.path.join(root, SCRATCH, f"{name}.cc")
@@ -73,10 +80,12 @@ def tidy(build, sources, arguments, name):
         stream.writelines(f'#include "{os.path.join(root, source)}"\n' for source in sources)
     started = time.monotonic()
     older_headers = "|".join(path for path in older_tests() if path.endswith(".h"))
-    # The warnings that count are those of the compiler that builds the tree, which is another version.
-    # That compiler also checks the format strings: this version rejects those in the headers of fmt 10.
+    # Clang's warnings count, as in the sanitizers' builds. Only Clang reads the annotations of locks.
+    # GCC also checks the format strings: Clang rejects those in the headers of fmt 10.
+    arguments = [argument for argument in arguments if not argument.startswith("-Wno-")]
     done = subprocess.run(["clang-tidy-22", "--quiet", f"--exclude-header-filter=/({older_headers})$", unit,
-                           "--", *arguments, "-w", "-DFMT_CONSTEVAL="], cwd=build,
+                           "--", *arguments, "-Wno-cpp", "-Wthread-safety", "-DFMT_CONSTEVAL=",
+                           f"--gcc-install-dir={gcc_folder()}"], cwd=build,
                           capture_output=True, text=True, check=False)
     os.remove(unit)
     return done.returncode, done.stdout + done.stderr, time.monotonic() - started

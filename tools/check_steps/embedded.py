@@ -22,7 +22,7 @@ ONLY_FOR_PROGRAMS = ("CLI11", "nlohmann_json")
 
 # An older standard, a test of its own, and a library that it exports.
 PARENT = f"""\
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(parent LANGUAGES CXX)
 set(CMAKE_CXX_STANDARD 14)
 enable_testing()
@@ -50,8 +50,8 @@ def run(*command: object) -> str:
 def configure(name: str, source: Path, *arguments: str, without: tuple[str, ...] = ()) -> Path:
     """As on a machine that lacks GoogleTest and the packages `without`."""
     print(f"== {name}", flush=True)
-    run("cmake", "-S", source, "-B", PLACE / name, "-G", "Ninja", "--no-warn-unused-cli",
-        "-DCMAKE_CXX_COMPILER=clang++-19", "-DCMAKE_INSTALL_LIBDIR=lib", *arguments,
+    run("cmake", "-S", source, "-B", PLACE / name, "-G", "Ninja", "-Wno-unused-cli",
+        "-DCMAKE_CXX_COMPILER=g++", "-DCMAKE_INSTALL_LIBDIR=lib", *arguments,
         *(f"-DCMAKE_DISABLE_FIND_PACKAGE_{package}=ON" for package in ("GTest", *without)))
     return PLACE / name
 
@@ -106,7 +106,9 @@ def check_subdirectory() -> None:
     build = configure("subdirectory", source, without=ONLY_FOR_PROGRAMS)
     expect_client_alone(build)
     own = next(line for line in commands(build).splitlines() if line.endswith("/cart.cc"))
-    expect(re.search(r"-std=\w+\+\+20", own) and " -W" not in own, "quorate::client brings C++20, and no warnings", own)
+    # C++20 is the compiler's default, so CMake need not name it.
+    expect(set(re.findall(r"-std=\w+\+\+(\w+)", own)) <= {"20"} and " -W" not in own,
+           "quorate::client brings C++20, and no warnings", own)
     expect("local_node" in commands(build, "own_test"), "quorate::testing is built for who links it")
     expect("Total Tests: 0" in run("ctest", "--test-dir", build, "-N"), "the project gets no tests of ours")
     files = installed(build)

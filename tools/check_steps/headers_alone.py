@@ -31,8 +31,8 @@ def flags_for(header, commands):
 def compile_alone(header, commands):
     # To an object file, since ccache does not remember -fsyntax-only.
     with tempfile.TemporaryDirectory() as folder:
-        command = [os.path.abspath("cmake/cached-compile"), "clang++-19", *flags_for(header, commands),
-                   "-Wno-pragma-once-outside-header", "-x", "c++", "-c", header, "-o", os.path.join(folder, "alone.o")]
+        command = [os.path.abspath("cmake/cached-compile"), "g++", *flags_for(header, commands),
+                   "-x", "c++", "-c", header, "-o", os.path.join(folder, "alone.o")]
         done = subprocess.run(command, capture_output=True, text=True, check=False)
     return header, done.returncode, done.stderr
 

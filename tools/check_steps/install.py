@@ -22,8 +22,9 @@ ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__)
 PLACE = os.path.join(ROOT, "build", "install-test")
 PREFIX = os.path.join(PLACE, "prefix")
 READER = os.path.join(PLACE, "reader")  # where the commands of the manual are typed
-COMPILER = "clang++-19"
-WARNINGS = "-Wall -Wextra -Werror"
+COMPILER = "g++"
+# Debian 12's Abseil includes <ciso646>, which answers with a #warning.
+WARNINGS = "-Wall -Wextra -Werror -Wno-cpp"
 # What each program of examples/cookbook prints, however slow the machine and however often it has run.
 COOKBOOK = {
     "cart": ["siblings: yes", "siblings after saving: no", "in the cart: milk", "in the cart: pears"],
@@ -96,6 +97,18 @@ def check_no_path_of_ours():
                     fail(f"{path} names {ROOT}")
 
 
+def check_runtime(build: str) -> None:
+    say("the programs load a C++ runtime that is their own or Debian's, and nothing from the current directory")
+    for program in ("kvd", "kvctl"):
+        found = re.search(r"libstdc\+\+\.so\.6 => (\S+)", output_of("ldd", os.path.join(PREFIX, "bin", program)))
+        path = os.path.realpath(found[1]) if found else "no libstdc++"
+        if not path.startswith((os.path.realpath(PREFIX), "/usr/lib/")):
+            fail(f"{program} loads {path}, which other machines lack")
+        for folders in re.findall(r"R(?:UN)?PATH.*\[(.*)]", output_of("readelf", "-d", f"{build}/bin/{program}")):
+            if "" in folders.split(":"):
+                fail(f"{program} searches the current directory for libraries: {folders}")
+
+
 def check_versions() -> None:
     say("a project may ask for this version or an earlier one, but not for a later one")
     found = re.search(r"project\(quorate VERSION (\d+)\.(\d+)\.(\d+)", pathlib.Path(ROOT, "CMakeLists.txt").read_text())
@@ -105,7 +118,7 @@ def check_versions() -> None:
     project = pathlib.Path(PLACE, "versions")
     project.mkdir()
     (project / "CMakeLists.txt").write_text("\n".join([
-        "cmake_minimum_required(VERSION 3.25)", "project(versions CXX)",
+        "cmake_minimum_required(VERSION 4.4)", "project(versions CXX)",
         *(f'find_package(quorate {version} QUIET PATHS "{PREFIX}" NO_DEFAULT_PATH)\n'
           f'message(STATUS "quorate {version}: ${{quorate_FOUND}}")' for version in accepted + refused)]))
     said = output_of("cmake", "-S", str(project), "-B", str(project / "build"), "-G", "Ninja",
@@ -128,7 +141,7 @@ def check_headers(jobs):
     if "quorate/client.h" not in headers:
         fail("quorate/client.h is not installed")
     run("xargs", "-P", jobs, "-I{}", "sh", "-c",
-        f"echo '#include \"{{}}\"' | {COMPILER} -std=c++20 -Wall -Wextra -Wpedantic -Werror "
+        f"echo '#include \"{{}}\"' | {COMPILER} -std=c++20 {WARNINGS} -Wpedantic "
         f"-fsyntax-only -x c++ -I'{include}' -", input="\n".join(sorted(headers)) + "\n")
 
 
@@ -147,11 +160,7 @@ def build_by_pkg_config(example):
     os.makedirs(READER, exist_ok=True)
     shutil.copy(os.path.join(ROOT, "examples", example, "main.cc"), READER)
     os.symlink(PREFIX, os.path.join(READER, "PREFIX"))
-    # Clang's package does not provide a c++.
-    compiler = pathlib.Path(READER, "c++")
-    compiler.write_text(f'#!/bin/sh\nexec {COMPILER} "$@"\n')
-    compiler.chmod(0o755)
-    run_marked("install", "docs/operating/install.md", READER, PATH=f"{READER}:{os.environ['PATH']}")
+    run_marked("install", "docs/operating/install.md", READER)
     return os.path.join(READER, "my_program")
 
 
@@ -233,6 +242,7 @@ def main(arguments):
     check_cookbook_is_listed()
     install(build)
     check_no_path_of_ours()
+    check_runtime(build)
     check_versions()
     check_headers(jobs)
     by_cmake = build_by_cmake("hello", jobs)

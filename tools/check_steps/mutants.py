@@ -125,7 +125,7 @@ class Compiler:
                 os.makedirs(os.path.dirname(os.path.join(folder, path)), exist_ok=True)
                 with open(os.path.join(folder, path), "w", encoding="utf-8") as stream:
                     stream.write(content)
-            done = subprocess.run(["clang++-19", "-fsyntax-only", "-ferror-limit=0", f"-I{folder}",
+            done = subprocess.run(["g++", "-fsyntax-only", f"-I{folder}",
                                    *self.arguments_of(parts[0].source), f"{folder}/unit.cc"],
                                   cwd=self.build, capture_output=True, text=True, check=False)
         errors = []

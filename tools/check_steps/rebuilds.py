@@ -34,7 +34,7 @@ def build_in_new_copy(cache: str) -> list[str]:
         log = Path(copy, "ccache.log")
         commands = subprocess.check_output(["ninja", "-v", "-C", "build/release", SMALL_TARGET], cwd=copy, text=True,
                                            env={**os.environ, "CCACHE_DIR": cache, "CCACHE_STATSLOG": str(log)})
-        if "-include-pch" not in commands:
+        if " -Winvalid-pch -include " not in commands:
             sys.exit("rebuilds: the preset does not use a precompiled header")
         return log.read_text(encoding="utf-8").split()
 

@@ -2,7 +2,7 @@
 
 A verdict is an empty file under ${XDG_CACHE_HOME:-~/.cache}/quorate/verdicts/, which may be deleted at any time. Its
 name is a hash of all that the check has read: its own script, its arguments, the files of the tree, and the versions
-of the packages that hold compilers and system headers. Failures are never remembered.
+of the compilers and of the packages that hold system headers. Failures are never remembered.
 """
 
 import functools
@@ -16,7 +16,8 @@ from collections.abc import Iterable
 
 @functools.cache
 def _packages() -> str:
-    return subprocess.run(["dpkg-query", "-W", "*-dev", "*clang*"], capture_output=True, text=True, check=True).stdout
+    return "".join(subprocess.check_output(command, text=True)
+                   for command in (["dpkg-query", "-W", "*-dev", "*clang*"], ["g++", "--version"]))
 
 
 def mark_for(texts: Iterable[str], files: Iterable[str]) -> pathlib.Path:

@@ -66,10 +66,22 @@ def _build_image(engine, full):
         raise
 
 
+def _own_micromamba() -> list[str]:
+    """This machine's micromamba, if it has one, takes the place of the image that would have to be pulled."""
+    program = shutil.which("micromamba")
+    if not program:
+        return []
+    context = os.path.join(engines.STORE, "micromamba")
+    os.makedirs(os.path.join(context, "usr/bin"), exist_ok=True)
+    shutil.copy(program, os.path.join(context, "usr/bin"))
+    return ["--build-context", f"docker.io/mambaorg/micromamba:2={context}"]
+
+
 def _build(engine, full):
     started = time.monotonic()
     if full:
-        engine.build(_TAG, "--build-arg", f"DEBIAN={base_image.SUITE}", seconds=_FULL_BUILD_SECONDS)
+        engine.build(_TAG, *_own_micromamba(), "--build-arg", f"DEBIAN={base_image.SUITE}",
+                     seconds=_FULL_BUILD_SECONDS)
     else:
         for name in ("kvd", "kvctl"):
             if not os.path.exists(os.path.join(_BUILD, "bin", name)):

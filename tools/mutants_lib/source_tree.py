@@ -74,7 +74,7 @@ class SourceTree:
         return os.path.join(self.copy, BUILD, "bin", name)
 
     def configure(self):
-        subprocess.run(["cmake", "--preset", "release"], cwd=self.copy, check=True,
+        subprocess.run(["cmake/configure", "release"], cwd=self.copy, check=True,
                        stdout=subprocess.DEVNULL)
 
     def build(self, targets, jobs):

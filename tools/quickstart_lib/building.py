@@ -53,7 +53,7 @@ def build(root):
     screen.say(f"building kvd and kvctl with {count} job{'s' if count > 1 else ''} "
                "(log: build/quickstart.log)")
     with open(path, "w", encoding="utf-8") as log:
-        for command in (["cmake", "--preset", "release"],
+        for command in (["cmake/configure", "release"],
                         ["ninja", "-C", "build/release", f"-j{count}", "kvd", "kvctl"]):
             if _run(command, root, log) != 0:
                 log.flush()

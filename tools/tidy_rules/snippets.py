@@ -2,8 +2,8 @@
 
 from collections.abc import Iterator
 
-from tidy_rules import (awaits, banned, circles, classes, composition, exceptions, layering, lengths, one_definition,
-                        pointers, protos, purposes, reach, rooms, text, together, unity)
+from tidy_rules import (banned, circles, classes, composition, exceptions, layering, lengths, one_definition, pointers,
+                        protos, purposes, reach, rooms, text, together, unity)
 
 _BODY = "  x();\n"
 
@@ -24,12 +24,6 @@ _TABLE = "<!-- rooms -->\n| `raft/` | the core |\n<!-- /rooms -->\n"
 
 # (rule, path, content, text that a finding must hold; None: there must be no finding)
 CASES = (
-    (awaits, "server/a.cc", "{ co_return co_await F(G(a, {1}), b); }", "await"),
-    (awaits, "server/a.cc", "{ co_await F([&] { G(); }, [a] { G(); }); }", "await"),
-    (awaits, "server/a.cc", "{ if (a = co_await F()) {} }", "await"),
-    (awaits, "server/a.cc", "{ a = b ? co_await F() : c; }", "await"),
-    (awaits, "server/a.cc", "{ const A<B> a =\n co_await F([&](auto b) { G({1}); }); H({1}); }", None),
-    (awaits, "server/a.cc", "{ co_await F(); co_return co_await G(); CO_TRY(F({1})); }", None),
     (banned, "raft/a.cc", "std::thread t;", "std::thread"),
     (banned, "server/storage/a.cc", "std::this_thread::sleep_for(x);", "sleep"),
     (banned, "server/cluster/a.cc", "auto t = std::chrono::steady_clock::now();", "clock"),

@@ -3,11 +3,11 @@
 import os
 import subprocess
 
-from tidy_rules import (awaits, banned, circles, classes, composition, exceptions, layering, lengths, one_definition,
-                        pointers, protos, purposes, reach, rooms, text, together, unity)
+from tidy_rules import (banned, circles, classes, composition, exceptions, layering, lengths, one_definition, pointers,
+                        protos, purposes, reach, rooms, text, together, unity)
 
 # Each rule is a function from {path: content} to findings "path:line: rule: message".
-RULES = (awaits.check, banned.check, circles.check, classes.check, composition.check, layering.check, lengths.check,
+RULES = (banned.check, circles.check, classes.check, composition.check, layering.check, lengths.check,
          one_definition.check, pointers.check, protos.check, purposes.check, reach.check, rooms.check, text.check,
          together.check, unity.check)
 

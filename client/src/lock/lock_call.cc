@@ -27,7 +27,7 @@ absl::Status CheckLockSpec(const LockSpec& spec) {
     return InvalidField("name", fmt::format("must have 1 to {} bytes, has {}", kLockNameBytesMax,
                                             spec.name.size()));
   }
-  if (!LockNameHasTag(spec.name) && spec.name.find('}') != std::string::npos) {
+  if (!LockNameHasTag(spec.name) && spec.name.contains('}')) {
     return InvalidField("name", "has a \"}\" but no {tag}, so no key can share its routing key");
   }
   if (spec.ttl < kLockTtlMin || spec.ttl > kLockTtlMax) {

@@ -35,7 +35,7 @@ bool AnyNodeServes(const kv::v1::GetClusterStateResponse& state) {
 }
 
 bool Contains(const Tried& tried, const std::string& address) {
-  return std::find(tried.begin(), tried.end(), address) != tried.end();
+  return std::ranges::contains(tried, address);
 }
 
 // Returns 0 for a malformed cluster id.
@@ -195,8 +195,8 @@ std::optional<Target> Router::PickOther(const Route& route, const Tried& tried, 
     // Each partition starts at a different node, to spread the load of lost owners.
     const uint64_t node_id = undrained_[(i + route.group) % undrained_.size()];
     const std::string& address = addresses_.at(node_id);
-    if (std::find(route.nodes.begin(), route.nodes.end(), node_id) == route.nodes.end() &&
-        !Contains(tried, address) && !Suspect(address, now, once) && !Doubtful(address, now)) {
+    if (!std::ranges::contains(route.nodes, node_id) && !Contains(tried, address) &&
+        !Suspect(address, now, once) && !Doubtful(address, now)) {
       if (!other || (distances_.IsInRegion(node_id) && !distances_.IsInRegion(other->node_id))) {
         other = Target{.node_id = node_id, .address = address};
       }

@@ -118,9 +118,8 @@ absl::Status SetGrant(const kv::v1::Grant& asked, User* user) {
 absl::Status CreateUser(const kv::v1::UserToken& first, Access* access) {
   if (const User* const there = FindUser(*access, first.user())) {
     const auto& tokens = there->tokens();
-    const bool is_repeat = first.hash().empty() ? tokens.empty()
-                                                : std::find(tokens.begin(), tokens.end(),
-                                                            first.hash()) != tokens.end();
+    const bool is_repeat =
+        first.hash().empty() ? tokens.empty() : std::ranges::contains(tokens, first.hash());
     return is_repeat ? absl::OkStatus()
                      : InvalidField("user", fmt::format("{} exists already", first.user()));
   }

@@ -50,7 +50,7 @@ absl::StatusOr<std::string_view> NameOfCaller(const kv::v1::Access& access,
   if (name == kAdminName || FindUser(access, name) != nullptr) {
     return name;
   }
-  if (name == kNoCommonName || name.find(',') != std::string::npos) {
+  if (name == kNoCommonName || name.contains(',')) {
     return NoName(fmt::format(
         "the certificate has {}; its subject needs exactly one, the user's name",
         name == kNoCommonName ? "no common name" : "several common names, or a comma in one"));

@@ -29,7 +29,7 @@ FieldMask AllBut(std::initializer_list<int> left_out) {
   FieldMask mask;
   const google::protobuf::Descriptor* const type = Message::descriptor();
   for (int i = 0; i < type->field_count(); ++i) {
-    if (std::find(left_out.begin(), left_out.end(), type->field(i)->number()) == left_out.end()) {
+    if (!std::ranges::contains(left_out, type->field(i)->number())) {
       mask.add_paths(type->field(i)->name());
     }
   }

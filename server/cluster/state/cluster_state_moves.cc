@@ -85,7 +85,7 @@ bool AllNodesValidateDrains(const ClusterState& state) {
 }
 
 bool Contains(const google::protobuf::RepeatedField<uint64_t>& ids, uint64_t id) {
-  return std::find(ids.begin(), ids.end(), id) != ids.end();
+  return std::ranges::contains(ids, id);
 }
 
 // Returns whether `begin` is already done or in progress: the target placement has none of the

@@ -381,7 +381,7 @@ std::string HostWithoutPort(std::string_view address) {
 }  // namespace
 
 bool HttpTags::Names(const std::string& version) const {
-  return any || std::find(versions.begin(), versions.end(), version) != versions.end();
+  return any || std::ranges::contains(versions, version);
 }
 
 absl::Status CheckHttpFraming(const HttpHead& head) {

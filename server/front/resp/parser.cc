@@ -149,7 +149,7 @@ Parser::Result Parser::TakeBulk(std::string_view* input) {
 
 Parser::Result Parser::SplitInline(std::string_view line) {
   // This is another protocol, such as TLS, or the middle of a value.
-  if (line.find('\0') != std::string_view::npos) {
+  if (line.contains('\0')) {
     return Broken("zero byte in inline request");
   }
   while (true) {

@@ -74,7 +74,7 @@ RequestArrival Requester::NewArrival() {
           .time = now,
           .given_up = std::move(given_up),
           .refusal = stopped_in_pause_       ? NodeStoppingError(/*maybe_done=*/false)
-                           : port_->IsOutputFull() ? NoRoomForReplies()
+                     : port_->IsOutputFull() ? NoRoomForReplies()
                                              : absl::OkStatus()};
 }
 

@@ -129,10 +129,10 @@ absl::Status ConfigSet(const SessionCall& call) {
   const NamedTexts current = ConfigParameters(call);
   for (size_t i = 2; i < call.arguments.size(); i += 2) {
     const std::string name = redis::LowerCase(call.arguments[i].substr(0, 128));
-    const bool is_encoding = std::ranges::any_of(
-        std::array{"-max-ziplist-", "-max-listpack-", "-max-intset-", "list-compress-",
-                   "stream-node-"},
-        [&name](const char* part) { return name.find(part) != std::string::npos; });
+    const bool is_encoding =
+        std::ranges::any_of(std::array{"-max-ziplist-", "-max-listpack-", "-max-intset-",
+                                       "list-compress-", "stream-node-"},
+                            [&name](const char* part) { return name.contains(part); });
     if (!is_encoding &&
         std::ranges::count(current, NamedTexts::value_type(name, call.arguments[i + 1])) == 0) {
       return redis::CommandError(fmt::format(

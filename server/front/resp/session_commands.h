@@ -19,7 +19,7 @@ namespace quorate::resp {
 
 [[nodiscard]] inline bool IsOneOf(std::string_view name,
                                   std::initializer_list<std::string_view> names) {
-  return std::ranges::find(names, name) != names.end();
+  return std::ranges::contains(names, name);
 }
 
 }  // namespace quorate::resp

@@ -117,7 +117,7 @@ std::vector<std::string> SiblingSet::DistinctValues() const {
   });
   std::vector<std::string> distinct;
   for (const Value* value : latest) {
-    if (std::find(distinct.begin(), distinct.end(), value->value) == distinct.end()) {
+    if (!std::ranges::contains(distinct, value->value)) {
       distinct.push_back(value->value);
     }
   }

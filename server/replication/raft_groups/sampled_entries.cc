@@ -8,7 +8,7 @@ using internal::v1::WriteNote;
 
 void SampledEntries::Add(raft::LogIndex index, MonotonicTime now) {
   if (notes_ == nullptr || index <= committed_ ||
-      std::ranges::find(entries_, index, &Entry::index) != entries_.end()) {
+      std::ranges::contains(entries_, index, &Entry::index)) {
     return;
   }
   if (entries_.size() == kEntriesMax) {

@@ -57,7 +57,7 @@ void LeaderSearch::Refused(NodeId by, absl::Status refusal) {
 LeaderSearch::Step LeaderSearch::Next(const std::vector<NodeId>& replicas,
                                       absl::FunctionRef<bool(NodeId)> reaches, MonotonicTime now) {
   const auto is_left = [&](NodeId node) {
-    if (node.IsZero() || std::find(asked_.begin(), asked_.end(), node) != asked_.end()) {
+    if (node.IsZero() || std::ranges::contains(asked_, node)) {
       return false;
     }
     const bool reached = reaches(node);

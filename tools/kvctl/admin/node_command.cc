@@ -48,8 +48,8 @@ absl::Status RunNodeList(Context& context) {
 // For a person: a size with its unit, a list or a long path over several lines.
 std::vector<std::string> LinesOf(const client::NodeSetting& setting) {
   constexpr size_t kLineMax = 23;
-  if (uint64_t bytes = 0; setting.name.find("bytes") != std::string::npos &&
-                          absl::SimpleAtoi(setting.value, &bytes) && bytes >= 1024) {
+  if (uint64_t bytes = 0;
+      setting.name.contains("bytes") && absl::SimpleAtoi(setting.value, &bytes) && bytes >= 1024) {
     std::string size = BytesText(bytes);
     std::erase(size, ' ');  // as the node writes round ones
     return {size};
@@ -72,7 +72,7 @@ absl::Status PrintSettings(Context& context, const client::NodeStatus& node,
   Table table({"setting", "value", "from"});
   auto all = Json::array();
   for (const client::NodeSetting& setting : node.settings) {
-    if (setting.name.find(part) == std::string::npos) {
+    if (!setting.name.contains(part)) {
       continue;
     }
     const std::string from = setting.source.empty() ? "default" : setting.source;
@@ -97,7 +97,7 @@ absl::Status RunNodeSettings(Context& context, client::Client* client,
   uint64_t number = 0;
   const bool names_node = absl::SimpleAtoi(flags.node, &number);
   const uint64_t node_id = names_node ? number : 0;
-  if (!names_node && (!flags.part.empty() || flags.node.find(':') != std::string::npos)) {
+  if (!names_node && (!flags.part.empty() || flags.node.contains(':'))) {
     return UsageError("NODE is an id from kvctl node list");
   }
   std::string address = FirstAddress(context.options());

@@ -126,7 +126,7 @@ std::string_view PlaceOf(const client::Partition& partition, const client::Repli
 // Uses the leader's configuration. `leader` may be null.
 std::string_view VoteOf(const client::ReplicaStatus* leader, uint64_t incarnation) {
   const auto in = [incarnation](const std::vector<uint64_t>& ids) {
-    return std::find(ids.begin(), ids.end(), incarnation) != ids.end();
+    return std::ranges::contains(ids, incarnation);
   };
   if (leader == nullptr || leader->voters.empty()) {
     return "unknown";

@@ -114,7 +114,7 @@ client::TransferLeaderResult AskLeader(Context& context, client::Client* client,
   }
   for (const auto* list : {&partition.replicas, &partition.coming}) {
     for (const auto& replica : *list) {
-      if (std::find(order.begin(), order.end(), replica.node_id) == order.end()) {
+      if (!std::ranges::contains(order, replica.node_id)) {
         order.push_back(replica.node_id);
       }
     }

@@ -17,7 +17,7 @@ bool IsSound(const Contender& contender) {
 }
 
 bool IsAmong(const std::vector<uint64_t>& voters, const Contender& contender) {
-  return std::ranges::find(voters, contender.ref.incarnation) != voters.end();
+  return std::ranges::contains(voters, contender.ref.incarnation);
 }
 
 // Some key of the partition; hashes are even, so one of the first few thousand is.

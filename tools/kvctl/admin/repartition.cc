@@ -128,7 +128,7 @@ void PrintCopy(Context& context, const Repartition& asked,
              asked.request.cancel() && !response.changed() ? "no copy is under way"
              : asked.dry_run                               ? "unchanged (dry run)"
              : asked.request.cancel()                      ? "cancelled"
-             : is_complete                                 ? complete
+             : is_complete ? complete
                            : "copying; kvctl tasks shows the progress"});
   context.Print(table, json);
 }

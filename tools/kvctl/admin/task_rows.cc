@@ -84,7 +84,7 @@ std::string ReasonsText(const std::vector<TaskRow>& rows) {
     // The repairs of several nodes have one name.
     std::vector<std::string>& subjects = reasons[place->second].second;
     std::string subject = row.kind + " " + SubjectOf(row.task);
-    if (std::find(subjects.begin(), subjects.end(), subject) == subjects.end()) {
+    if (!std::ranges::contains(subjects, subject)) {
       subjects.push_back(std::move(subject));
     }
   }

@@ -40,8 +40,7 @@ std::string JobText(uint64_t job_id) { return fmt::format("{:016x}", job_id); }
 
 absl::StatusOr<BackupWriter::Options> WriterOptionsOf(const BackupFlags& flags) {
   BackupWriter::Options options = flags.writer;
-  if (std::ranges::any_of(options.names,
-                          [](const auto& name) { return name.find('~') != std::string::npos; })) {
+  if (std::ranges::any_of(options.names, [](const auto& name) { return name.contains('~'); })) {
     return absl::InvalidArgumentError("a dropped keyspace cannot be backed up: undrop or clone it");
   }
   if (!std::ranges::all_of(options.excluded, IsUtf8)) {

@@ -98,7 +98,7 @@ absl::StatusOr<FileStore*> BackupRun::OpenStore(const StoreFlags& flags) {
                                          [this](const auto& why) { Notify("waiting", why); })
                                 : settings.status();
     ASSIGN_OR_RETURN(store_, AsUsage(std::move(opened)));
-  } else if (flags.url.find("://") != std::string::npos || flags.url.starts_with("s3:")) {
+  } else if (flags.url.contains("://") || flags.url.starts_with("s3:")) {
     return UsageError("URL is a directory, or s3://BUCKET/PREFIX; --s3-endpoint names the server");
   } else {
     store_ = OpenDirectory(flags.url);

@@ -40,7 +40,7 @@ std::string OtherKeyspaces(std::string_view typed, client::Client* client) {
       names.push_back(keyspace.name);
     }
   }
-  if (!state.ok() || typed.empty() || std::find(names.begin(), names.end(), typed) != names.end()) {
+  if (!state.ok() || typed.empty() || std::ranges::contains(names, typed)) {
     return "";
   }
   for (const auto& [name, kind] : hidden) {

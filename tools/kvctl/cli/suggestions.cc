@@ -44,7 +44,7 @@ constexpr std::pair<std::string_view, std::string_view> kFlagsLeftOut[] = {
 std::string MeantCommand(const CommandInfo& parent, const std::vector<std::string>& names,
                          const std::string& word) {
   for (const auto& [other, ours] : kOtherNames) {
-    if (other == word && std::find(names.begin(), names.end(), ours) != names.end()) {
+    if (other == word && std::ranges::contains(names, ours)) {
       return std::string(ours);
     }
   }

@@ -69,7 +69,7 @@ absl::StatusOr<client::PolicyKnobs> KnobsOfForm(const Json& settings) {
     }
     const std::vector<std::string> choices =
         ChoicesOf(*setting, kReplicasMax, /*by_region=*/text == "local" || text == "each");
-    if (!choices.empty() && std::ranges::find(choices, text) == choices.end()) {
+    if (!choices.empty() && !std::ranges::contains(choices, text)) {
       return absl::InvalidArgumentError(fmt::format("{} cannot be '{}'", name, text));
     }
     PolicyFlag& flag = flags[setting->flag];

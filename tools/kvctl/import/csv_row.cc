@@ -128,7 +128,7 @@ absl::StatusOr<CsvRow> PeekCsvRow(TextStream* text, size_t begin, CsvDialect dia
     std::string& cell = row.cells.emplace_back();
     RETURN_IF_ERROR(ReadCell(text, dialect, &at, &cell));
     // Most programs that write tabs know no quotes, and rows would be swallowed.
-    if (dialect.delimiter == '\t' && !dialect.is_csv && cell.find('\t') != std::string::npos &&
+    if (dialect.delimiter == '\t' && !dialect.is_csv && cell.contains('\t') &&
         cell.find_first_of("\r\n") != std::string::npos) {
       return absl::InvalidArgumentError(
           "tabs and line ends stand within quotes: say --no-quotes if these are rows, or --format "

@@ -102,7 +102,7 @@ class EnvReader final : public RecordReader {
   }
 
   void NoteVariables(std::string_view written) {
-    if (written.find("${") != std::string_view::npos) {
+    if (written.contains("${")) {
       NoteFirstLine("${NAME} is stored as it stands; variables are not expanded");
     }
   }

@@ -72,7 +72,7 @@ class RedisReader final : public RecordReader {
         continue;
       }
       const char escape = text_->Has(++at + 1) ? text_->held()[at] : '\0';
-      if (kEscapes.find(escape) != std::string_view::npos) {
+      if (kEscapes.contains(escape)) {
         bytes += kEscaped[kEscapes.find(escape)];
         continue;
       }

@@ -68,8 +68,7 @@ bool IsEndOfFailedExport(const std::vector<std::string>& cells) {
 
 // The line of dashes that psql and Markdown put below a header.
 bool IsRuleLine(std::string_view line) {
-  return line.find("---") != std::string_view::npos &&
-         line.find_first_not_of("-+|: \r\n") == std::string_view::npos;
+  return line.contains("---") && line.find_first_not_of("-+|: \r\n") == std::string_view::npos;
 }
 
 class TableReader final : public RecordReader {
@@ -96,9 +95,8 @@ class TableReader final : public RecordReader {
             "a row repeats the header and counts as a record; --skip-headers leaves such rows out");
       }
       std::optional<Record> record(std::in_place);
-      absl::Status status = bytes.find('\\') == std::string_view::npos
-                                ? absl::OkStatus()
-                                : CheckBackslashes(row.cells, bytes);
+      absl::Status status =
+          !bytes.contains('\\') ? absl::OkStatus() : CheckBackslashes(row.cells, bytes);
       status.Update(TakeCells(std::move(row.cells), &*record));
       if (!status.ok()) {
         return status;
@@ -297,7 +295,7 @@ class TableReader final : public RecordReader {
         const bool is_quoted = cell.size() > 4 && cell[3] == '"' && cell.ends_with('"');
         cell = is_quoted ? cell.substr(4, cell.size() - 5) : cell.substr(3);
       }
-      return cell.find(name) != std::string_view::npos && TrimmedName(cell) == name;
+      return cell.contains(name) && TrimmedName(cell) == name;
     };
     return !head_.empty() && cells.size() >= head_.size() &&
            std::equal(head_.begin(), head_.end(), cells.begin(), is_name);
@@ -308,7 +306,7 @@ class TableReader final : public RecordReader {
   absl::Status CheckBackslashes(const std::vector<std::string>& cells, std::string_view row) {
     const bool may_be_rfc = row.find(R"(\"")") != std::string_view::npos;
     for (const std::string& cell : cells) {
-      if (dialect_.has_backslashes && cell.find('\\') != std::string::npos) {
+      if (dialect_.has_backslashes && cell.contains('\\')) {
         NoteFirstLine("a backslash remains after decoding; check it, as cqlsh may escape it twice");
       }
       // Only an export has the column "escaped".

@@ -190,7 +190,7 @@ Json StalenessJson(const Samples& samples) {
     const Behaviour there = Replay(region, samples.keyspace.policy);
     const auto wait = [&there](double fraction) {
       return Rounded(there.basis == Basis::kNoData ? kNever
-                     : there.wait.empty()          ? 0
+                     : there.wait.empty() ? 0
                                           : std::max(0.0, there.wait.Percentile(fraction)));
     };
     json["regions"].push_back({{"region", region.region},

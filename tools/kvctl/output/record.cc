@@ -36,7 +36,7 @@ std::string RecordLine(const Record& record) {
 
 std::string RecordCsvLine(const Record& record) {
   const auto is_text = [](const std::string& bytes) {
-    return IsUtf8(bytes) && bytes.find('\0') == std::string::npos;
+    return IsUtf8(bytes) && !bytes.contains('\0');
   };
   // More than IsFormula, as released; the last column lets import undo it.
   const auto is_formula = [](std::string_view text) {

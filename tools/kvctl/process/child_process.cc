@@ -78,7 +78,7 @@ std::vector<std::string> EnvironmentOf(const ChildOptions& options) {
 void SetBytesVariable(const std::string& name, const std::string& bytes,
                       std::map<std::string, std::string>* environment) {
   (*environment)[name + "_B64"] = ToBase64(bytes);
-  if (bytes.find('\0') == std::string::npos) {
+  if (!bytes.contains('\0')) {
     (*environment)[name] = bytes;
   }
 }

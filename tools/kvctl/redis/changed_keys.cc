@@ -35,7 +35,7 @@ absl::StatusOr<bool> CheckKeyNotifications(RedisServer* source) {
     const std::string& flags = reply[1].text;
     if (reply[1].is_null()) {
       is_certain = false;
-    } else if (flags.find('K') == std::string::npos || flags.find('A') == std::string::npos) {
+    } else if (!flags.contains('K') || !flags.contains('A')) {
       return absl::FailedPreconditionError(
           fmt::format("--follow needs keyspace notifications; at {}, run CONFIG SET "
                       "notify-keyspace-events KA{}",

@@ -28,7 +28,7 @@ KeyReader::KeyReader(std::string key, const RedisReply& type, bool is_small,
       stream_(has_stream_counters),
       is_complete_(!exists()) {
   const auto known = {"none", "string", "list", "hash", "set", "zset", "stream"};
-  if (std::find(known.begin(), known.end(), type_) == known.end()) {
+  if (!std::ranges::contains(known, type_)) {
     status_ = absl::FailedPreconditionError(
         type.is_error() ? type_ : "its type " + type_ + " is not supported");
   }

@@ -29,7 +29,7 @@ std::string RedisNodeAddress(const std::string& announced, const std::string& an
   if (host.empty() || host == "?") {
     host = HostAndPortOf(answering).host;
   }
-  const bool needs_brackets = host.find(':') != std::string::npos && !host.starts_with('[');
+  const bool needs_brackets = host.contains(':') && !host.starts_with('[');
   return (needs_brackets ? "[" + host + "]:" : host + ":") + announced.substr(colon + 1);
 }
 

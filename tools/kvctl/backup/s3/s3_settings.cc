@@ -13,7 +13,7 @@ namespace {
 bool HasOnly(std::string_view text, std::string_view beside_letters_and_digits) {
   return std::ranges::all_of(text, [&](char c) {
     return absl::ascii_isalnum(static_cast<unsigned char>(c)) ||
-           beside_letters_and_digits.find(c) != std::string::npos;
+           beside_letters_and_digits.contains(c);
   });
 }
 
@@ -84,9 +84,8 @@ absl::StatusOr<S3Settings> S3SettingsOf(std::string_view url, const S3Flags& fla
   settings.prefix = std::string(prefix) + (prefix.empty() || prefix.ends_with('/') ? "" : "/");
   const std::string path = fmt::format("/{}/{}", settings.bucket, settings.prefix);
   if (!HasOnly(settings.bucket, "-_.") ||
-      std::ranges::any_of(std::array{"//", "/./", "/../"}, [&path](const char* part) {
-        return path.find(part) != std::string::npos;
-      })) {
+      std::ranges::any_of(std::array{"//", "/./", "/../"},
+                          [&path](const char* part) { return path.contains(part); })) {
     return absl::InvalidArgumentError(
         R"(an S3 URL is s3://BUCKET or s3://BUCKET/PREFIX, without "//", "." or "..")");
   }

@@ -64,7 +64,7 @@ class S3Store final : public FileStore {
     FileSizes files;
     const absl::Status status =
         ForEachListed(folder + "/", filter, [&](const std::string& name, uint64_t size) {
-          if (filter.Matches(name) && name.find('/') == std::string::npos) {
+          if (filter.Matches(name) && !name.contains('/')) {
             files[name] = size;
           }
         });
@@ -111,8 +111,8 @@ class S3Store final : public FileStore {
                                        .query = {{"delete", ""}},
                                        .body = body,
                                        .content_type = "application/xml"});
-    return answer.status.ok() && answer.body.find("<DeleteResult") != std::string::npos &&
-           answer.body.find("<Error") == std::string::npos;
+    return answer.status.ok() && answer.body.contains("<DeleteResult") &&
+           !answer.body.contains("<Error");
   }
 
   // Passes on the files and subfolders of a folder, whose name is empty or ends in "/".
