@@ -13,3 +13,8 @@ if(NOT quorate_has_library)
   message(FATAL_ERROR "Quorate needs GCC 16 or later, or a Clang that --gcc-install-dir points to it. "
     "${CMAKE_CXX_COMPILER} (${CMAKE_CXX_COMPILER_VERSION}) has no such C++ library.")
 endif()
+
+# With -fPIC, GCC would not inline a function that another library could replace.
+if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
+  add_compile_options(-fno-semantic-interposition)
+endif()

@@ -170,7 +170,7 @@ def build_cookbook(jobs: str) -> None:
     os.symlink(os.path.join(ROOT, "examples"), os.path.join(READER, "examples"))
     run_marked("install", "docs/using/cookbook.md", READER, PATH=f"{PREFIX}/bin:{os.environ['PATH']}", KVCTL_TIMEOUT="60s",
                CMAKE_PREFIX_PATH=PREFIX, CMAKE_GENERATOR="Ninja", CMAKE_BUILD_PARALLEL_LEVEL=jobs,
-               CXX=COMPILER, CXXFLAGS=WARNINGS, LDFLAGS="-fuse-ld=mold")
+               CXX=COMPILER, CXXFLAGS=WARNINGS, LDFLAGS="-fuse-ld=mold -fno-link-libatomic")
 
 
 def check_hello(programs, folder=os.path.join(PREFIX, "bin")):
