@@ -6,6 +6,10 @@ if(QUORATE_SANITIZE AND CMAKE_CXX_COMPILER_ID MATCHES "Clang")
   cmake_path(GET libgcc PARENT_PATH gcc_folder)
   string(APPEND CMAKE_CXX_FLAGS " --gcc-install-dir=${gcc_folder}")
 endif()
+# Clang 22 rejects the format strings in the headers of fmt 10, unless it leaves them to be checked at run time.
+if(CMAKE_CXX_COMPILER_ID MATCHES "Clang")
+  string(APPEND CMAKE_CXX_FLAGS " -DFMT_CONSTEVAL=")
+endif()
 
 try_compile(quorate_has_library SOURCE_FROM_CONTENT library.cc
   "#include <version>\nstatic_assert(_GLIBCXX_RELEASE >= 16);\nint main() {}\n" NO_CACHE)
