@@ -206,11 +206,13 @@ def _together_failures():
         together.TARGETS: "function(quorate_binary name)\n  quorate_together(sources ${name} ${ARG_SOURCES})\n"
                           "  add_executable(${name} ${sources})\nendfunction()\n",
         together.BUILDERS[0]: 'run(["cmake", "--preset", "b"])',
-        together.BUILDERS[1]: '# cmake -S .\ncmake --preset "${preset}"\ncmake --build --preset b'}
+        together.BUILDERS[1]: '# cmake -S .\ncmake/configure "${preset}"\ncmake --build --preset b',
+        together.CONFIGURE: 'cmake --preset "$1"'}
     for old, new in (("", ""), ('"10"', '"1"'), ('"inherits": "a"', '"inherits": []'),
                      ('"inherits": "a"', '"inherits": "a", "cacheVariables": {"QUORATE_TOGETHER": null}'),
                      ("${name} ${sources}", "${name} ${ARG_SOURCES}"), ('"--preset", "b"', '"-B", "build"'),
-                     ('"b"])', '"b", "-DQUORATE_TOGETHER=1"])'), ("# cmake", "cmake")):
+                     ('"b"])', '"b", "-DQUORATE_TOGETHER=1"])'), ("# cmake", "cmake"),
+                     ("cmake/configure", "true"), ('--preset "$1"', "-B build")):
         found = together.check({path: content.replace(old, new) for path, content in right.items()})
         if len(found) != (old != new):
             yield f"together: {new!r} for {old!r}: got {found}"

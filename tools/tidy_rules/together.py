@@ -8,7 +8,8 @@ from typing import Any
 
 PRESETS = "CMakePresets.json"
 TARGETS = "cmake/QuorateTargets.cmake"
-BUILDERS = ("tools/quickstart_lib/building.py", "tools/check")
+CONFIGURE = "cmake/configure"
+BUILDERS = ("tools/quickstart_lib/building.py", "tools/check", CONFIGURE)
 KNOB = "QUORATE_TOGETHER"
 LEAST = 8
 
@@ -39,8 +40,9 @@ def _faults(files: dict[str, str]) -> list[tuple[str, str]]:
             faults.append((TARGETS, f"{maker.group(1)} does not compile what quorate_together gives it"))
     for path in BUILDERS:
         ways = set(_CMAKE.findall(files.get(path, "")))
-        if "--preset" not in ways or ways - {"--preset", "--build", "--install"}:
-            faults.append((path, "configure by `cmake --preset` alone"))
+        uses_preset = "--preset" in ways or (path != CONFIGURE and CONFIGURE in files.get(path, ""))
+        if not uses_preset or ways - {"--preset", "--build", "--install"}:
+            faults.append((path, f"configure by `cmake --preset` or {CONFIGURE} alone"))
         if re.search(r"-D\s*[\"']?QUORATE_(TOGETHER|ALONE)", files.get(path, "")):
             faults.append((path, "leave it to the preset which sources are compiled together"))
     return faults
