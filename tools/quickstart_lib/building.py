@@ -8,7 +8,7 @@ import screen
 from screen import QuickstartError
 
 # The largest compilations (gRPC's headers) take about this much.
-_MIB_PER_JOB = 900
+_MIB_PER_JOB = 1300
 _NINJA_LINE = re.compile(r"^\[(\d+)/(\d+)\] (.*)")
 
 
