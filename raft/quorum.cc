@@ -1,20 +1,14 @@
 #include "raft/quorum.h"
 
 namespace quorate::raft {
-namespace {
-
-bool Contains(const std::vector<ReplicaId>& list, ReplicaId replica) {
-  return std::ranges::contains(list, replica);
-}
-
-}  // namespace
 
 bool IsVoter(const Configuration& configuration, ReplicaId replica) {
-  return Contains(configuration.voters, replica) || Contains(configuration.outgoing, replica);
+  return std::ranges::contains(configuration.voters, replica) ||
+         std::ranges::contains(configuration.outgoing, replica);
 }
 
 bool IsMember(const Configuration& configuration, ReplicaId replica) {
-  return IsVoter(configuration, replica) || Contains(configuration.learners, replica);
+  return IsVoter(configuration, replica) || std::ranges::contains(configuration.learners, replica);
 }
 
 std::vector<ReplicaId> Members(const Configuration& configuration) {

@@ -7,13 +7,6 @@
 #include "raft/check.h"
 
 namespace quorate {
-namespace {
-
-bool IsAmong(const std::vector<NodeIndex>& owners, NodeIndex node) {
-  return std::ranges::contains(owners, node);
-}
-
-}  // namespace
 
 NodeIndex BestPlace(const ZoneUse& use, const std::vector<bool>& takes, const NodeLoads* loads,
                     NodeIndex preferred) {
@@ -75,7 +68,7 @@ bool ReplicaPlacer::IsAllowed(const Exchange& exchange) const {
   const std::vector<bool>& as_good = at.eligible->with_space[exchange.from]
                                          ? at.eligible->with_space
                                          : at.eligible->with_last_resorts;
-  if (!as_good[exchange.to] || IsAmong(owners, exchange.to) ||
+  if (!as_good[exchange.to] || std::ranges::contains(owners, exchange.to) ||
       std::find(placed, owners.end(), exchange.from) == owners.end()) {
     return false;
   }
@@ -116,7 +109,7 @@ std::vector<ReplicaPlacer::Exchange> ReplicaPlacer::FindChain(
   std::vector<std::optional<Exchange>> reached_by(takes_.size());
   std::vector<NodeIndex> unseen;
   for (NodeIndex node = 0; node < takes_.size(); ++node) {
-    if (takes_[node] && !IsAmong(starts, node)) {
+    if (takes_[node] && !std::ranges::contains(starts, node)) {
       unseen.push_back(node);
     }
   }

@@ -138,8 +138,7 @@ std::vector<CommandSpec> AllCommands() {
 
 absl::Status UnknownCommandError(Arguments arguments) {
   const std::string_view name = arguments.empty() ? "" : Excerpt(arguments[0]);
-  if (!name.contains(' ') &&
-      kLackingCommands.find(fmt::format(" {} ", LowerCase(name))) != std::string_view::npos) {
+  if (!name.contains(' ') && kLackingCommands.contains(fmt::format(" {} ", LowerCase(name)))) {
     return CommandError(
         fmt::format("ERR unknown command '{}': Quorate does not support this Redis command", name));
   }

@@ -29,9 +29,8 @@
   QUORATE_CO_AWAIT(QUORATE_JOIN(co_result, __LINE__), __VA_ARGS__); \
   target = *std::move(QUORATE_JOIN(co_result, __LINE__))
 
-#define QUORATE_CO_AWAIT(result, ...)                    \
-  auto QUORATE_JOIN(result, _operand) = __VA_ARGS__;     \
-  auto result = co_await QUORATE_JOIN(result, _operand); \
+#define QUORATE_CO_AWAIT(result, ...)   \
+  auto result = co_await (__VA_ARGS__); \
   if (!result.ok()) co_return ::quorate::coroutine_internal::ErrorIn(result)
 
 namespace quorate {

@@ -34,10 +34,6 @@ bool AnyNodeServes(const kv::v1::GetClusterStateResponse& state) {
          });
 }
 
-bool Contains(const Tried& tried, const std::string& address) {
-  return std::ranges::contains(tried, address);
-}
-
 // Returns 0 for a malformed cluster id.
 uint64_t ClusterNumber(std::string_view cluster_id) {
   constexpr size_t kIdDigits = 32;
@@ -164,7 +160,7 @@ std::optional<Target> Router::Pick(const Route& route, const Tried& tried, Monot
     all_suspect = all_suspect && is_suspect;
     const bool is_doubtful = Doubtful(*address, now);
     live_left = live_left || !is_doubtful;
-    if (Contains(tried, *address)) {
+    if (std::ranges::contains(tried, *address)) {
       continue;
     }
     const Target target{.node_id = node_id, .address = *address};
@@ -195,7 +191,7 @@ std::optional<Target> Router::PickOther(const Route& route, const Tried& tried, 
     // Each partition starts at a different node, to spread the load of lost owners.
     const uint64_t node_id = undrained_[(i + route.group) % undrained_.size()];
     const std::string& address = addresses_.at(node_id);
-    if (!std::ranges::contains(route.nodes, node_id) && !Contains(tried, address) &&
+    if (!std::ranges::contains(route.nodes, node_id) && !std::ranges::contains(tried, address) &&
         !Suspect(address, now, once) && !Doubtful(address, now)) {
       if (!other || (distances_.IsInRegion(node_id) && !distances_.IsInRegion(other->node_id))) {
         other = Target{.node_id = node_id, .address = address};
@@ -221,7 +217,7 @@ std::optional<Target> Router::PickAny(const Tried& tried, MonotonicTime now, uin
   std::optional<Target> suspect;
   for (size_t i = 0; i < all.size(); ++i) {
     const Target& target = all[(i + turn) % all.size()];
-    if (Contains(tried, target.address)) {
+    if (std::ranges::contains(tried, target.address)) {
       continue;
     }
     if (!Suspect(target.address, now)) {

@@ -84,17 +84,13 @@ bool AllNodesValidateDrains(const ClusterState& state) {
   });
 }
 
-bool Contains(const google::protobuf::RepeatedField<uint64_t>& ids, uint64_t id) {
-  return std::ranges::contains(ids, id);
-}
-
 // Returns whether `begin` is already done or in progress: the target placement has none of the
 // leaving replicas and all of the destination nodes.
 bool IsAsWanted(const PartitionPlacement& placement, const BeginMove& begin) {
   const auto& target = placement.coming().empty() ? placement.replicas() : placement.coming();
   return std::none_of(target.begin(), target.end(),
                       [&begin](const ReplicaRef& replica) {
-                        return Contains(begin.leaving(), replica.incarnation());
+                        return std::ranges::contains(begin.leaving(), replica.incarnation());
                       }) &&
          std::all_of(begin.to_nodes().begin(), begin.to_nodes().end(), [&target](uint64_t node) {
            return ReplicaOn(NodeId(node), target) != nullptr;
@@ -146,7 +142,7 @@ absl::Status CheckComing(const ClusterState& state, const PartitionPlacement& pr
       placement.replicas_size() > 2 && begin.leaving_size() == 1 && begin.to_nodes_size() == 1;
   std::set<NodeId> holders;
   for (const ReplicaRef& replica : placement.replicas()) {
-    if (!may_rebuild || !Contains(begin.leaving(), replica.incarnation())) {
+    if (!may_rebuild || !std::ranges::contains(begin.leaving(), replica.incarnation())) {
       holders.emplace(replica.node_id());
     }
   }
@@ -367,7 +363,7 @@ PartitionPlacement WithMove(const PartitionPlacement& placement, const BeginMove
     replica->set_joined(true);
   };
   for (const ReplicaRef& replica : placement.replicas()) {
-    if (!Contains(begin.leaving(), replica.incarnation())) {
+    if (!std::ranges::contains(begin.leaving(), replica.incarnation())) {
       *moved.add_coming() = replica;
     } else if (next != begin.to_nodes().end()) {
       add_next();
@@ -377,7 +373,8 @@ PartitionPlacement WithMove(const PartitionPlacement& placement, const BeginMove
     add_next();
   }
   for (ReplicaRef& replica : *moved.mutable_replicas()) {
-    replica.set_discarded(begin.discards() && Contains(begin.leaving(), replica.incarnation()));
+    replica.set_discarded(begin.discards() &&
+                          std::ranges::contains(begin.leaving(), replica.incarnation()));
   }
   return moved;
 }

@@ -194,7 +194,7 @@ void PushReply(lua_State* lua, std::string_view& encoded) {
 }
 
 void PushErrorTable(lua_State* lua, std::string_view text) {
-  lua_pushstring(lua, !text.contains(' ') ? "ERR " : "");
+  lua_pushstring(lua, text.contains(' ') ? "" : "ERR ");
   PushString(lua, text.substr(0, text.find_last_not_of("\r\n") + 1));
   lua_concat(lua, 2);
   WrapInTable(lua, "err");

@@ -13,7 +13,6 @@
 namespace quorate {
 namespace {
 
-constexpr uint32_t kQueueFullDelayMs = 20;
 constexpr size_t kTimesBytesMax = 22;  // tag and varint of each
 // Limits the writes that share an entry. A larger entry would save little more.
 constexpr size_t kSharedEntryBytesMax = size_t{32} << 10;

@@ -41,6 +41,8 @@ struct Refusal {
 // Returns the refusal of a read that would wait until its replica has room to apply its log. All
 // clients retry its reason, and another replica may serve them.
 [[nodiscard]] Refusal NoRoomToApply();
+// How long a client should wait after a full queue has refused its request.
+inline constexpr uint32_t kQueueFullDelayMs = 20;
 [[nodiscard]] Refusal QueueFull(std::string message);
 // Returns the refusal for Raft's `error`: the leader is handing over, or its queue is full.
 [[nodiscard]] Refusal NotProposed(const absl::Status& error);

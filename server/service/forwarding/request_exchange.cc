@@ -13,6 +13,7 @@
 #include "server/entry/incoming_request.h"
 #include "server/entry/redis_pipeline.h"
 #include "server/replication/applying/command_keys.h"
+#include "server/replication/applying/request.h"
 #include "server/service/validate.h"
 
 namespace quorate {
@@ -27,7 +28,6 @@ constexpr Duration kCheckInterval = std::chrono::milliseconds(200);
 constexpr Duration kRemindInterval = std::chrono::seconds(1);
 // The receiver times out this much earlier, so that its "not done" can still arrive in time.
 constexpr Duration kReplyMargin = std::chrono::milliseconds(20);
-constexpr uint32_t kQueueFullDelayMs = 20;
 // Larger replies to Redis commands that write are dropped before they can crowd out Raft.
 constexpr size_t kSmallRepliesBytes = size_t{16} << 10;
 

@@ -90,7 +90,7 @@ class EnvReader final : public RecordReader {
         return value;
       }
       const bool is_escape = quote == '"' && byte == '\\' && text_->Has(at + 2) &&
-                             kEscapes.find(text_->held()[at + 1]) != std::string_view::npos;
+                             kEscapes.contains(text_->held()[at + 1]);
       if (is_escape) {
         NoteFirstLine("a backslash in double quotes is an escape; single quotes keep it");
       }

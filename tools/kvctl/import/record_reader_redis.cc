@@ -72,8 +72,8 @@ class RedisReader final : public RecordReader {
         continue;
       }
       const char escape = text_->Has(++at + 1) ? text_->held()[at] : '\0';
-      if (kEscapes.contains(escape)) {
-        bytes += kEscaped[kEscapes.find(escape)];
+      if (const size_t index = kEscapes.find(escape); index != std::string_view::npos) {
+        bytes += kEscaped[index];
         continue;
       }
       const auto decoded = escape == 'x' && text_->Has(at + 3)

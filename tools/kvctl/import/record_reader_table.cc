@@ -96,7 +96,7 @@ class TableReader final : public RecordReader {
       }
       std::optional<Record> record(std::in_place);
       absl::Status status =
-          !bytes.contains('\\') ? absl::OkStatus() : CheckBackslashes(row.cells, bytes);
+          bytes.contains('\\') ? CheckBackslashes(row.cells, bytes) : absl::OkStatus();
       status.Update(TakeCells(std::move(row.cells), &*record));
       if (!status.ok()) {
         return status;

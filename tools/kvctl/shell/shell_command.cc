@@ -116,7 +116,7 @@ Shell::Shell(Context& context, const CommandInfo& root,
 }
 
 std::optional<int> Shell::RunLine(const std::string& line, int input) {
-  auto words = !line.contains('\0') ? WordsOfLine(line) : std::nullopt;
+  auto words = line.contains('\0') ? std::nullopt : WordsOfLine(line);
   if (!words) {
     return context_.Report(UsageError("a quote of this line is not closed, or it is not text"));
   }
