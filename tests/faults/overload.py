@@ -29,7 +29,8 @@ def begin(run: Any) -> dict[str, Any] | None:
     load = children.start([os.path.join(BIN, "kvbench"), "run", "--endpoints", run.endpoints, "--keyspace", KEYSPACE,
                            *LOAD, "--seconds", str(SECONDS), "--output", "json"],
                           stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
-    fault: dict[str, Any] = {"what": "overload by writes of 8 KiB"}
+    # It counts only once writes have failed. Otherwise a run would end, and cut its only overload short.
+    fault: dict[str, Any] = {"what": "overload by writes of 8 KiB", "is_void": True}
 
     def mend() -> None:
         load.kill()  # it begins late if another fault has hit a node that it connects to

@@ -12,8 +12,10 @@ from faults_test import FAULTS  # it also makes the modules below known
 
 import applications
 import backup_follower
+import overload
 import resources
 import soak
+from run import Run, RunOptions
 
 
 class SoakTest(cluster.ClusterTest):
@@ -36,6 +38,19 @@ class ChecksTest(unittest.TestCase):
         self.soak = types.SimpleNamespace(rng=random.Random(1), endpoints="", keyspaces=["a"], path=str,
                                           cluster=types.SimpleNamespace(folder=""))
         self.driver = self.enterContext(mock.patch.object(applications, "Driver")).return_value
+
+    def test_a_run_goes_on_until_an_overload_has_had_failures(self):
+        run = Run(RunOptions("register", ["overload"], nodes=3, seconds=1, seed=1, endpoints="127.0.0.1:1"), "")
+        self.enterContext(mock.patch.object(run, "say"))
+        self.enterContext(mock.patch.object(overload, "create_keyspace"))
+        load = self.enterContext(mock.patch.object(overload.children, "start")).return_value
+        for output, missing in (("", {"overload"}), ('{"operations": 9, "failures": 0}\n', {"overload"}),
+                                ('{"operations": 9, "failures": 1}\n', set())):
+            load.communicate.return_value = output, ""
+            fault = run.begin("overload")
+            self.assertEqual(run.never_came(), {"overload"})
+            run.end(fault)
+            self.assertEqual(run.never_came(), missing)
 
     def test_a_counter_skips_only_increments_that_are_in_doubt(self):
         for sums, is_right in (([1, 2], True), ([1, 1], False), ([1, 3], False), ([1, None, 3], False),
