@@ -33,7 +33,7 @@ def begin(run: Any) -> dict[str, Any] | None:
     fault: dict[str, Any] = {"what": "overload by writes of 8 KiB", "is_void": True}
 
     def mend() -> None:
-        load.kill()  # it begins late if another fault has hit a node that it connects to
+        load.kill()  # it begins late if a node that it connects to is paused or cut off
         output, errors = load.communicate()
         counts = json.loads(output) if output.endswith("\n") else None
         fault["is_void"] = not (counts and counts["failures"])

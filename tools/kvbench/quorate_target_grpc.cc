@@ -357,6 +357,16 @@ void QuorateTarget::NoteRefusal(uint32_t number, const grpc::Status& status) {
   partition.leader = last ? replicas.front() : *(found + 1);
 }
 
+// Channel::WaitForConnected would try again until the deadline, also if the node is down.
+bool ConnectOnce(grpc::Channel& channel, std::chrono::system_clock::time_point until) {
+  grpc_connectivity_state state = channel.GetState(/*try_to_connect=*/true);
+  while ((state == GRPC_CHANNEL_IDLE || state == GRPC_CHANNEL_CONNECTING) &&
+         channel.WaitForStateChange(state, until)) {
+    state = channel.GetState(/*try_to_connect=*/true);
+  }
+  return state == GRPC_CHANNEL_READY;
+}
+
 void QuorateTarget::Open(grpc::CompletionQueue* queue) {
   if (!pipelined_) {
     return;
@@ -365,8 +375,9 @@ void QuorateTarget::Open(grpc::CompletionQueue* queue) {
   for (Server& server : servers_) {
     for (const auto& channel : server.channels) {
       auto pipeline = std::make_shared<client::GrpcPipeline>(&clock_, queue, channel);
-      channel->WaitForConnected(until);
-      Poll(queue, until, [&] { return pipeline->IsOpen(); });
+      if (ConnectOnce(*channel, until)) {
+        Poll(queue, until, [&] { return pipeline->IsOpen(); });
+      }
       server.pipelines.push_back(std::move(pipeline));
     }
   }
