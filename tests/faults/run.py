@@ -65,6 +65,7 @@ class Run:
         self.programs = [BIN]  # the folders of the kvctl that an operator may use
         self.cluster = None
         self.faults = []  # as the report shows them
+        self.first_counted = 0  # each nemesis must come among the faults from this one on
         self.policies = []  # of the keyspaces
         self.redis_endpoints = []
         self.lost = []  # ids of nodes whose folders are gone
@@ -227,7 +228,7 @@ class Run:
 
     def never_came(self):
         return set(self.options.nemesis) - {"none"} - {
-            fault["nemesis"] for fault in self.faults if not fault.get("is_void")}
+            fault["nemesis"] for fault in self.faults[self.first_counted:] if not fault.get("is_void")}
 
     def has_turn(self, name):
         """Who must not be disturbed waits for the others, and they for it: in a mixture it would hardly ever find

@@ -152,6 +152,7 @@ class Soak(Run):
             self.give_redis_port(node, "redis")
             node.start()
             node.wait_ready()
+        self.first_counted = len(self.faults)  # faults of the older nodes say little about today's
 
     def judge(self, ended: list[Any]) -> Any:
         judged, self.names = [], list(self.clients)

@@ -30,6 +30,7 @@ class SoakTest(cluster.ClusterTest):
         if "skipped: " in run.output:
             self.skipTest(run.output.partition("skipped: ")[2].splitlines()[0])
         self.assertEqual(run.output.count(" is upgraded"), 6)
+        self.assertRegex(run.output.rpartition(" is upgraded")[2], r"mended: overload .* done, [1-9]\d* not")
 
 
 class ChecksTest(unittest.TestCase):
