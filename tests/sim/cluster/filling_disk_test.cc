@@ -3,6 +3,7 @@
 
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "server/storage/space_reclaimer.h"
 #include "tests/sim/cluster/filling_disk.h"
 #include "tests/sim/cluster/sim_backup.h"
 #include "tests/sim/workloads/sim_watcher.h"
@@ -23,8 +24,11 @@ TEST_P(FillingDiskTest, AFullClusterRestartsAndIsReadAndPurged) {
   drop.set_name(kExpiring);
   ASSERT_TRUE(Send(drop).ok());
   scheduler_.RunFor(10 * kSecond);
-  EXPECT_GT(Disk(1).FreeBytes(), kDiskBytes * 8 / 10);
+  EXPECT_GT(Disk(1).FreeBytes(), kDiskBytes / 2);
   WriteKeys("config", 4, "w");
+  // Once half of the disk is free, the other dropped replicas wait for the regular poll.
+  scheduler_.RunFor(SpaceReclaimer::kFullPollInterval);
+  EXPECT_GT(Disk(1).FreeBytes(), kDiskBytes * 9 / 10);
 }
 
 TEST_P(FillingDiskTest, ValuesInChunksLeaveNoPartitionStuck) {
