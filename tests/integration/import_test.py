@@ -4,11 +4,14 @@ import glob
 import gzip
 import json
 import os
+import pathlib
 import subprocess
 import unittest.mock
 
 import cluster
 from cluster import DONE, PATIENCE_S, REFUSED, ClusterTest, wait_until
+from golden_directory import LoneNode
+from golden_exports import records_of
 
 
 def lines_of(records):
@@ -49,6 +52,17 @@ class ImportTest(ClusterTest):
         exported = self.nodes.kvctl("export", "t", "--format", "csv").bytes
         self.assert_code(DONE, self.nodes.kvctl("import", "u", "-", stdin=exported))
         self.assertEqual(self.nodes.export("u"), self.nodes.export("t"))
+
+    def test_the_exports_of_each_release_give_the_records_that_it_had(self):
+        for release in ("0.1.0", "0.2.0", "0.3.0", "0.4.0"):
+            folder = pathlib.Path(cluster.TREE, "tests", "formats", f"v{release}", "exports")
+            for recorded in json.loads((folder / "recorded.json").read_bytes()).values():
+                for file in recorded["files"]:
+                    with self.subTest(release=release, file=file):
+                        name = f"v{release}-{file}".replace(".", "-")
+                        self.nodes.create_keyspace(name, "--partitions", "1", *recorded["policy"])
+                        self.assert_code(DONE, self.nodes.kvctl("import", name, str(folder / file)))
+                        self.assertEqual(records_of(LoneNode(self.nodes), name), recorded["records"])
 
     def test_a_key_that_never_expires_is_restored_so_where_the_keyspace_has_a_ttl(self):
         for name in ("from", "to"):
