@@ -1,11 +1,11 @@
-"""The order in which mutants are asked, with a tree and killers that only pretend."""
+"""Runs mutants in a tree whose build only copies a shell script, which stands for the test programs."""
 
 import contextlib
 import io
 import os
+import pathlib
 import sys
 import tempfile
-import types
 import unittest
 from unittest import mock
 
@@ -15,120 +15,93 @@ import hunt  # noqa: E402
 import killers  # noqa: E402
 import main  # noqa: E402
 import mutant  # noqa: E402
+from source_tree import SourceTree  # noqa: E402
 
-MUTANTS = [mutant.Mutant("by_test", "", (mutant.Killer("a_test"),), ()),
-           mutant.Mutant("by_seed", "", (mutant.Killer("b_test"), mutant.Killer("simulation", "--x")),
-                         ()),
-           mutant.Mutant("immortal", "", (mutant.Killer("b_test"),), ())]
+PROGRAM = """#!/bin/sh
+bug=none
+echo "$bug $*" >> "${0%/*}/calls"
+case "$bug $*" in
+  *=A.Failing | "seen "*=A.Sharp) echo "[  FAILED  ] ${2#*=}"; exit 1;;
+  "seen --gtest_fail_fast") echo "[  FAILED  ] A.Sharp"; exit 1;;
+  *=A.Missing) echo "[  PASSED  ] 0 tests.";;
+  "hangs "*) exec sleep 5;;
+  "seen --seed 3 --sharp" | *"--seed 2 --failing") echo "FAILED: a write is lost"; exit 1;;
+  *) echo "[  PASSED  ] 1 test.";;
+esac
+"""
 
 
-class FakeTree:
-    """Knows by whom it is broken, which the killers below ask."""
+class ScriptTree(SourceTree):
 
-    digest = "t1"
-    broken = None
+    def build(self, targets, _jobs):
+        text = mutant.reader(self.copy)("program")
+        if "bug=typo" in text:
+            return "a syntax error"
+        for target in targets:
+            path = pathlib.Path(self.program(target))
+            path.parent.mkdir(parents=True, exist_ok=True)
+            path.write_text(text, encoding="utf-8")
+            path.chmod(0o755)
+        return ""
 
-    def configure(self):
-        pass
 
-    def build(self, _targets, _jobs):
-        return "no compiler" if self.broken == "invalid" else ""
-
-    def program(self, name):
-        return name
-
-    @contextlib.contextmanager
-    def broken_by(self, one):
-        self.broken = one.name
-        yield
-        self.broken = None
+def patch(bug, *tries, before="none"):
+    header = "breaks: x\n" + "".join(f"try: {each}\n" for each in tries)
+    return mutant.parse(bug, f"{header}--- a/program\n+++ b/program\n@@ @@\n-bug={before}\n+bug={bug}\n")
 
 
 class HuntTest(unittest.TestCase):
 
     def setUp(self):
-        folder = tempfile.TemporaryDirectory()
-        self.addCleanup(folder.cleanup)
-        options = types.SimpleNamespace(seeds=4, jobs=1, minutes=1, simulation=False,
-                                        changed=False)
-        self.hunt = hunt.Hunt(options, folder.name)
-        self.hunt.tree = self.tree = FakeTree()
-        self.whole_fails = False
-        self.asked = []
-        for name, fake in (("ask_tests", self.ask_tests), ("ask_simulation", self.ask_simulation),
-                           ("run_seed", lambda *_: (int(self.whole_fails), ""))):
-            patch = mock.patch.object(killers, name, fake)
-            patch.start()
-            self.addCleanup(patch.stop)
-        patch = mock.patch.object(hunt.shutil, "copy2")
-        patch.start()
-        self.addCleanup(patch.stop)
+        folder = self.enterContext(tempfile.TemporaryDirectory())
+        self.source = pathlib.Path(folder, "program")
+        self.source.write_text(PROGRAM, encoding="utf-8")
+        self.tree = ScriptTree(folder, folder)
 
-    def ask_tests(self, program, _arguments, _jobs):
-        self.asked.append((self.tree.broken, program))
-        return killers.Verdict(by="A.B" if self.tree.broken == "by_test" else "")
+    def expect(self, code, pattern, *mutants, simulation=False):
+        output = io.StringIO()
+        with contextlib.redirect_stdout(output), contextlib.redirect_stderr(output):
+            found = main.judge_all(hunt.Hunt(self.tree, jobs=2, seeds=4), list(mutants), simulation)
+        self.assertRegex(output.getvalue(), pattern)
+        self.assertEqual(found, code)
 
-    def ask_simulation(self, _program, arguments, seeds, _jobs, first):
-        self.asked.append((self.tree.broken, "simulation" + arguments))
-        if self.tree.broken == "by_seed" and first <= 3:
-            return killers.Verdict(by="seed 3", seeds=3)
-        return killers.Verdict(seeds=seeds)
+    def test_a_mutant_runs_one_test_and_shares_the_unbroken_run(self):
+        one = patch("seen", "a_test A.Sharp", "simulation --sharp")
+        self.expect(0, r"(killed +seen .* a_test A.Sharp\n){2}2 of 2 ", one, one)
+        calls = pathlib.Path(self.tree.program("calls")).read_text(encoding="utf-8").splitlines()
+        self.assertEqual([call.split()[0] for call in calls], ["none", "seen", "seen"])
 
-    def run_all(self, mutants):
-        with contextlib.redirect_stdout(io.StringIO()), contextlib.redirect_stderr(io.StringIO()):
-            code = main.run(self.hunt, [(each, "d1") for each in mutants])
-        return code, {name: each.by() for name, each in self.hunt.known.of.items()}
+    def test_a_survivor_fails_the_run_but_does_not_end_it(self):
+        self.expect(1, r"SURVIVED unseen .* passes\nkilled +seen .*\n1 of 2 .*\nNot killed: unseen\n",
+                    patch("unseen", "a_test A.Sharp"), patch("seen", "a_test A.Sharp"))
 
-    def test_tests_first_and_seeds_for_those_that_outlive_them(self):
-        self.assertEqual(self.run_all(MUTANTS), (0, {
-            "by_test": "a_test: A.B", "by_seed": "simulation --x: seed 3", "immortal": "LIVES"}))
-        self.assertEqual(self.asked, [
-            (None, "a_test"), (None, "b_test"),
-            ("by_test", "a_test"), ("by_seed", "b_test"), ("immortal", "b_test"),
-            ("by_seed", "simulation--x"), ("immortal", "simulation")])
+    def test_suggests_another_test_for_a_survivor(self):
+        self.expect(1, "SURVIVED .* A.Blunt passes, but A.Sharp fails", patch("seen", "a_test A.Blunt"))
 
-    def test_what_is_known_of_this_tree_is_not_asked_again(self):
-        self.run_all(MUTANTS)
-        self.asked.clear()
-        self.run_all(MUTANTS)
-        self.assertEqual(self.asked, [])
-        self.tree.digest = "t2"
-        self.run_all(MUTANTS)
-        self.assertEqual(len(self.asked), 7)
+    def test_a_test_counts_only_if_it_runs_and_passes_in_the_unbroken_tree(self):
+        for test in ("A.Failing", "A.Missing"):
+            self.expect(1, f"INVALID .* the unbroken tree does not pass a_test {test}", patch("seen", f"a_test {test}"))
 
-    def test_a_broken_tree_that_does_not_build_is_invalid(self):
-        _, by = self.run_all([mutant.Mutant("invalid", "", (mutant.Killer("a_test"),), ())])
-        self.assertEqual(by, {"invalid": "INVALID: it does not build"})
+    def test_a_mutant_that_does_not_apply_or_build_is_invalid(self):
+        self.expect(1, "INVALID .* does not apply", patch("seen", "a_test A.Sharp", before="gone"))
+        self.expect(1, "INVALID .* does not build\na syntax error", patch("typo", "a_test A.Sharp"))
 
-    def test_a_seed_that_the_whole_tree_fails_kills_nothing(self):
-        self.whole_fails = True
-        _, by = self.run_all(MUTANTS[1:2])
-        self.assertEqual(by, {"by_seed": "LIVES"})
-        self.assertEqual(self.hunt.known.of["by_seed"].seeds, 4, "and goes on behind it")
+    def test_a_hang_kills_nothing(self):
+        with mock.patch.multiple(killers, TEST_SECONDS_MAX=0.2, SEED_SECONDS_MAX=0.2):
+            self.expect(1, "INVALID +hangs", patch("hangs", "a_test A.Sharp"))
+            self.expect(1, "INVALID +hangs", patch("hangs", "simulation"))
 
-    def test_the_whole_tree_must_pass(self):
-        self.tree.broken = "by_test"
-        self.assertEqual(self.run_all(MUTANTS), (1, {}))
+    def test_the_unbroken_tree_must_build(self):
+        self.source.write_text("bug=typo\n", encoding="utf-8")
+        self.expect(1, "The unbroken tree does not build", patch("seen", "a_test A.Sharp"))
 
-    def test_the_simulation_may_be_asked_about_the_dead(self):
-        self.hunt.options.simulation = True
-        self.run_all(MUTANTS[:1])
-        known = self.hunt.known.of["by_test"]
-        self.assertTrue(known.killed())
-        self.assertEqual((known.by(), known.seeds_text()), ("a_test: A.B", "> 4"))
+    def test_a_seed_counts_only_if_the_unbroken_tree_passes_it(self):
+        self.expect(0, "killed .* seed 3: a write is lost", patch("seen", "simulation --sharp"))
+        self.expect(1, "INVALID .* does not pass simulation --failing, seed 2", patch("seen", "simulation --failing"))
 
-    def test_who_died_in_another_tree_may_be_trusted_to_be_dead(self):
-        self.run_all(MUTANTS)
-        self.asked.clear()
-        self.tree.digest = "t2"
-        self.hunt.options.changed = self.hunt.options.simulation = True
-        _, by = self.run_all(MUTANTS[:2])
-        self.assertEqual(by["by_test"], "a_test: A.B")
-        self.assertEqual(self.asked, [("by_test", "simulation")])
-
-    def test_time_ends_between_two_mutants(self):
-        self.hunt.deadline = 0
-        self.assertEqual(self.run_all(MUTANTS), (3, {}))
+    def test_the_simulation_can_take_the_place_of_the_test(self):
+        self.expect(0, "killed .* seed 3", patch("seen", "a_test A.Blunt", "simulation --sharp"), simulation=True)
+        self.expect(1, "SURVIVED .* simulation passes 4 seeds", patch("seen", "a_test A.Sharp"), simulation=True)
 
 
 if __name__ == "__main__":

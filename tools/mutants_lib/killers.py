@@ -2,7 +2,6 @@
 
 import concurrent.futures
 import dataclasses
-import os
 import re
 import subprocess
 
@@ -12,28 +11,30 @@ SIMULATOR = "cluster_sim"
 TEST_SECONDS_MAX = 280
 SEED_SECONDS_MAX = 150
 _FAILED = re.compile(r"^\[  FAILED  \] ([\w./]+)", re.MULTILINE)
+_PASSED = re.compile(r"^\[  PASSED  \] [1-9]", re.MULTILINE)
 _BEGUN = re.compile(r"^\[ RUN      \] ([\w./]+)", re.MULTILINE)
 
 
 @dataclasses.dataclass(frozen=True)
 class Verdict:
-    """`by` names what noticed; `seeds` were run until then, or in vain."""
+    """`by` names what noticed; `seeds` were run until then, or in vain. `passed`: a test ran, and none failed."""
     by: str = ""
     seeds: int = 0
     timed_out: bool = False
     why: str = ""
+    passed: bool = False
 
 
 def target_of(killer):
     return SIMULATOR if killer.program == mutant.SIMULATION else killer.program
 
 
-def run(command, seconds_max, environment=None):
+def run(command, seconds_max):
     """(exit code, output); no code when it did not end in time."""
     try:
         done = subprocess.run(command, check=False, text=True, errors="replace",
                               stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
-                              timeout=seconds_max, env={**os.environ, **(environment or {})})
+                              timeout=seconds_max)
     except subprocess.TimeoutExpired:
         return None, ""
     return done.returncode, done.stdout
@@ -48,20 +49,15 @@ def failed_test(output):
     return begun[-1] if begun else "its start"
 
 
-def ask_tests(program, pattern, jobs):
-    """Runs a test program until its first failure, its tests spread over `jobs` processes."""
-    command = [program, "--gtest_fail_fast", *([f"--gtest_filter={pattern}"] if pattern else [])]
-
-    def shard(index):
-        return run(command, TEST_SECONDS_MAX,
-                   {"GTEST_TOTAL_SHARDS": str(jobs), "GTEST_SHARD_INDEX": str(index)})
-
-    with concurrent.futures.ThreadPoolExecutor(jobs) as pool:
-        ends = list(pool.map(shard, range(jobs)))
-    for code, output in ends:
-        if code:
-            return Verdict(by=failed_test(output), why=output[-2000:])
-    return Verdict(timed_out=any(code is None for code, _ in ends))
+def ask_tests(program: str, pattern: str) -> Verdict:
+    """Runs the tests that match, or all of them, until the first failure."""
+    code, output = run([program, "--gtest_fail_fast", *([f"--gtest_filter={pattern}"] if pattern else [])],
+                       TEST_SECONDS_MAX)
+    if code is None:
+        return Verdict(timed_out=True, why=f"It did not end within {TEST_SECONDS_MAX} s.")
+    if code:
+        return Verdict(by=failed_test(output), why=output[-2000:])
+    return Verdict(passed=bool(_PASSED.search(output)), why=output[-2000:])
 
 
 def run_seed(program, seed, arguments):
@@ -76,15 +72,15 @@ def reason_of(output):
     return (said or lines[-1:] or ["it died without a word"])[0][:200]
 
 
-def ask_simulation(program, arguments, seeds, jobs, first=1):
-    """Runs seeds from `first` on, `jobs` at a time, until one fails."""
+def ask_simulation(program, arguments, seeds, jobs):
+    """Runs seeds from 1 on, `jobs` at a time, until one fails."""
     timed_out = False
     with concurrent.futures.ThreadPoolExecutor(jobs) as pool:
-        for begin in range(first, first + seeds, jobs):
-            some = range(begin, min(begin + jobs, first + seeds))
+        for begin in range(1, seeds + 1, jobs):
+            some = range(begin, min(begin + jobs, seeds + 1))
             for seed, (code, output) in zip(some, pool.map(
                     lambda each: run_seed(program, each, arguments), some)):
                 timed_out = timed_out or code is None
                 if code:
-                    return Verdict(by=f"seed {seed}", seeds=seed - first + 1, why=reason_of(output))
+                    return Verdict(by=f"seed {seed}", seeds=seed, why=reason_of(output))
     return Verdict(seeds=seeds, timed_out=timed_out)

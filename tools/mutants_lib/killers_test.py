@@ -31,12 +31,6 @@ class KillersTest(unittest.TestCase):
         self.assertEqual(killers.failed_test(begun + "[  FAILED  ] A.Two (1 ms)\n"), "A.Two")
         self.assertEqual(killers.failed_test(""), "its start")
 
-    def test_one_failing_shard_is_enough(self):
-        program = self.program('[ "$GTEST_SHARD_INDEX" = 0 ] && exit 0\n'
-                               'echo "[  FAILED  ] A.B (1 ms)"; exit 1\n')
-        self.assertEqual(killers.ask_tests(program, "", 2).by, "A.B")
-        self.assertEqual(killers.ask_tests(program, "", 1).by, "")
-
     def test_the_first_seed_that_fails(self):
         program = self.program('[ "$2" -lt 5 ] && exit 0\necho "FAILED: x: y"; echo "{}"; exit 1\n')
         verdict = killers.ask_simulation(program, "--moves", 10, 2)

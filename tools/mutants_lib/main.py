@@ -1,129 +1,98 @@
-"""tools/mutants: breaks a copy of the tree by one patch after the other and asks who notices."""
+"""Breaks a copy of the tree with one patch of tests/mutants/ at a time, and checks that a test notices."""
 
 import argparse
 import fnmatch
 import os
 import sys
+import time
 
+import hunt
 import mutant
 import programs
-import results
-from hunt import Hunt
+from source_tree import SourceTree
+
+COPY = "build/mutants/source"
 
 
-def parse_arguments():
-    parser = argparse.ArgumentParser(prog="tools/mutants", description=__doc__)
-    parser.add_argument("--only", action="append", default=[], metavar="NAME")
-    parser.add_argument("--changed", action="store_true")
-    parser.add_argument("--simulation", action="store_true")
-    parser.add_argument("--seeds", type=int, default=40)
-    parser.add_argument("--jobs", type=int, default=os.cpu_count())
-    parser.add_argument("--minutes", type=float, default=float("inf"))
-    parser.add_argument("--again", action="store_true")
-    parser.add_argument("--table", action="store_true")
-    parser.add_argument("--programs", metavar="DIR")
+def positive(text: str) -> int:
+    if int(text) < 1:
+        raise argparse.ArgumentTypeError("must be at least 1")
+    return int(text)
+
+
+def parse_arguments() -> argparse.Namespace:
+    parser = argparse.ArgumentParser(
+        prog="tools/mutants", description=__doc__,
+        epilog="Exit codes: 0 all were killed, 1 one survived or is invalid, 2 wrong use.")
+    parser.add_argument("--only", action="append", default=[], metavar="NAME",
+                        help="only this mutant; takes * and ?, and may be repeated")
+    parser.add_argument("--simulation", action="store_true",
+                        help="run the simulator instead of each mutant's test, to see which bugs it finds alone")
+    parser.add_argument("--seeds", type=positive, default=40, metavar="N",
+                        help="seeds of the simulator that a mutant must pass to survive (default: %(default)s)")
+    parser.add_argument("--jobs", type=positive, default=os.cpu_count(), metavar="N",
+                        help="compilers or seeds at a time (default: the number of processors)")
+    parser.add_argument("--programs", metavar="DIR",
+                        help="run nothing, and build the programs for tools/faults into DIR/NAME and DIR/unbroken")
     return parser.parse_args()
 
 
-def read_page(root):
-    path = os.path.join(root, results.TABLE)
-    return mutant.reader(root)(results.TABLE) if os.path.exists(path) else ""
+def killer_of(one: mutant.Mutant, simulation: bool) -> mutant.Killer:
+    if not simulation:
+        return one.killers[0]
+    return next((each for each in one.killers if each.program == mutant.SIMULATION), mutant.Killer(mutant.SIMULATION))
 
 
-def wanted(hunt, mutants):
-    """(mutant, digest) of those that this call is about."""
-    read = mutant.reader(hunt.root)
-    table = results.read_table(read_page(hunt.root))
-    for one in mutants:
-        digest = mutant.digest(one, read)
-        died_here = hunt.known.is_dead(one.name, digest)
-        is_dead = died_here or table.get(one.name) == digest
-        if hunt.options.changed and is_dead and not (died_here and hunt.options.simulation):
-            continue
-        if hunt.options.again:
-            hunt.known.of.pop(one.name, None)
-        yield one, digest
-
-
-def print_row(name, result):
-    print(f"{name:<40} {result.by():<78} {result.seeds_text():>5} {result.seconds:>7.1f} s",
-          flush=True)
-
-
-def ask_all(hunt, todo, ask, is_needed):
-    """Judges one after the other; false when time ran out before the last."""
-    for one, digest in todo:
-        if not is_needed(one, digest):
-            continue
-        if hunt.is_over():
-            return False
-        result = hunt.judge(one, digest, ask)
-        # Of who outlives the tests, the simulation is asked.
-        if result.by() != results.LIVES or result.seeds > 0 or hunt.options.seeds == 0:
-            print_row(one.name, result)
-    return True
-
-
-def run(hunt, todo):
-    """Both passes; an exit code when they could not come to their end."""
-    def is_new(one, digest):
-        return not hunt.is_settled(one.name, digest)
-
-    def is_for_simulation(one, _):
-        known = hunt.known.of[one.name]
-        return (hunt.options.seeds > 0 and known.seeds == 0
-                and (hunt.options.simulation or known.by() == results.LIVES))
-
-    hunt.tree.configure()
-    if why := hunt.pass_tests([one for one, digest in todo if is_new(one, digest)]):
-        print(why, file=sys.stderr)
+def judge_all(judge: hunt.Hunt, chosen: list[mutant.Mutant], simulation: bool) -> int:
+    """Prints a line for each mutant, and returns the exit code."""
+    print("Building the unbroken tree and running its tests.", flush=True)
+    try:
+        judge.prepare({killer_of(one, simulation) for one in chosen})
+    except hunt.BrokenBuild as error:
+        print(f"The unbroken tree does not build:\n{error}", file=sys.stderr)
         return 1
-    if not ask_all(hunt, todo, hunt.ask_tests, is_new):
-        return 3
-    if any(is_for_simulation(*each) for each in todo):
-        if why := hunt.build_simulator():
-            print(why, file=sys.stderr)
-            return 1
-    return 0 if ask_all(hunt, todo, hunt.ask_simulation, is_for_simulation) else 3
+    not_killed = []
+    # Neighbours that patch the same file compile it anyway, so it need not be restored from the cache between them.
+    for one in sorted(chosen, key=mutant.Mutant.paths):
+        begun = time.monotonic()
+        result = judge.judge(one, killer_of(one, simulation))
+        print(f"{result.outcome:<8} {one.name:<42} {time.monotonic() - begun:5.1f} s  {result.summary}", flush=True)
+        if result.details:
+            print(result.details, flush=True)
+        if result.outcome != hunt.KILLED:
+            not_killed.append(one.name)
+    print(f"{len(chosen) - len(not_killed)} of {len(chosen)} mutants were killed.")
+    if not_killed:
+        print("Not killed:", *not_killed)
+    return 1 if not_killed else 0
 
 
-def ask(hunt, mutants, chosen):
-    """All that this call is about; the exit code."""
-    hunt.tree.refresh()
-    todo = list(wanted(hunt, chosen))
-    code = run(hunt, todo) if todo else 0
-    found = {one.name: hunt.known.of[one.name] for one, _ in todo if one.name in hunt.known.of}
-    if hunt.options.table:
-        text = results.table_text(mutants, hunt.known.of, read_page(hunt.root))
-        with open(os.path.join(hunt.root, results.TABLE), "w", encoding="utf-8") as stream:
-            stream.write(text)
-    print(f"\n{len(todo)} mutants, {sum(each.killed() for each in found.values())} dead")
-    for name, result in sorted(found.items()):
-        if not result.killed():
-            print_row(name, result)
-            code = code or 1
-    return code
-
-
-def main():
+def main() -> int:
     options = parse_arguments()
     root = os.getcwd()
     mutants, wrong = mutant.load(root)
     for name, why in wrong.items():
         print(f"{mutant.FOLDER}/{name}.patch: {why}", file=sys.stderr)
-    chosen = [each for each in mutants
-              if not options.only or any(fnmatch.fnmatch(each.name, p) for p in options.only)]
-    if wrong or not chosen:
-        print(f"{len(chosen)} mutants of that name", file=sys.stderr)
-        return 2
-    hunt = Hunt(options, root)
-    with hunt.tree.locked() as is_ours:
-        if is_ours and options.programs:
-            return programs.keep(hunt.tree, chosen, options.programs, options.jobs)
-        if is_ours:
-            return ask(hunt, mutants, chosen)
-    print("another call of tools/mutants is under way here", file=sys.stderr)
-    return 2
+    if wrong:
+        return 1
+    patterns = options.only or ["*"]
+    for pattern in patterns:
+        if not any(fnmatch.fnmatch(one.name, pattern) for one in mutants):
+            print(f"No mutant in {mutant.FOLDER} matches {pattern}.", file=sys.stderr)
+            return 2
+    chosen = [one for one in mutants if any(fnmatch.fnmatch(one.name, pattern) for pattern in patterns)]
+    # These are the sources of all mutants, so that a run with --only shares the objects of a whole run.
+    alone = sorted({path for one in mutants for path in one.paths() if path.endswith(".cc")})
+    tree = SourceTree(root, os.path.join(root, COPY), alone)
+    with tree.locked() as is_ours:
+        if not is_ours:
+            print("Another call of tools/mutants is under way here.", file=sys.stderr)
+            return 2
+        if options.programs:
+            return programs.keep(tree, chosen, options.programs, options.jobs)
+        tree.refresh()
+        tree.configure()
+        return judge_all(hunt.Hunt(tree, options.jobs, options.seeds), chosen, options.simulation)
 
 
 if __name__ == "__main__":

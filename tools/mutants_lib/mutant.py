@@ -1,13 +1,14 @@
-"""A mutant: a patch that breaks one thing, with a head that says what, and which tests to ask first.
+"""A mutant: a patch that breaks one thing, with a head that says what, and which test notices.
 
     breaks: what is wrong now, in one line
-    try: raft_test
-    try: sim_cluster_test RejoinTest.*
-    try: simulation --moves --nodes 4
+    try: quorum_test CoordinatorTest.abd_writer_crash_between_phases
+    try: simulation --workload quorum
 
     --- a/raft/raft_core_ready.cc
     +++ b/raft/raft_core_ready.cc
     @@ …
+
+The first `try` must kill it. A second one gives the arguments for tools/mutants --simulation.
 
 The rest is a plain diff, which git apply understands too. It is applied here so that changes around it
 do no harm, and so that it never lands in another place than the one that is meant: lines of context
@@ -16,7 +17,6 @@ may have changed, the lines that it takes away must be there, and exactly once.
 
 import dataclasses
 import glob
-import hashlib
 import os
 
 FOLDER = "tests/mutants"
@@ -121,14 +121,6 @@ def apply(mutant, read):
             raise Unusable(f"{hunk.path}: there is no such file") from None
         changed[hunk.path] = apply_hunk(hunk, content)
     return changed
-
-
-def digest(mutant, read):
-    """Changes with the patch, not its head, and with the files that it patches."""
-    state = hashlib.sha256(repr(mutant.hunks).encode())
-    for path in mutant.paths():
-        state.update(read(path).encode())
-    return state.hexdigest()[:12]
 
 
 def load(root):

@@ -71,13 +71,6 @@ class MutantTest(unittest.TestCase):
         with self.assertRaisesRegex(mutant.Unusable, "a.cc: there is no such file"):
             mutant.apply(mutant.parse("m", PATCH), read)
 
-    def test_digest_follows_change_and_file_but_not_the_head(self):
-        def of(text, content):
-            return mutant.digest(mutant.parse("m", text), lambda _: content)
-        self.assertEqual(of(PATCH, "a"), of(PATCH.replace("raft_test", "other_test"), "a"))
-        self.assertNotEqual(of(PATCH, "a"), of(PATCH, "b"))
-        self.assertNotEqual(of(PATCH, "a"), of(PATCH.replace("-two", "-2"), "a"))
-
 
 if __name__ == "__main__":
     unittest.main()

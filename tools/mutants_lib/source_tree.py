@@ -2,17 +2,15 @@
 
 import contextlib
 import fcntl
-import hashlib
 import os
 import shutil
 import subprocess
 
 import mutant
 
-BUILD = "build/release"
+# The default check builds the same preset, and so fills the compiler cache for the copy.
+PRESET = "release"
 OWN_FILES = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "check_steps", "own-files")
-# What no program is made of, and no test of a mutant reads.
-WITHOUT_MEANING = (".md", ".py", ".patch")
 
 
 def write_if_new(path, content):
@@ -27,12 +25,13 @@ def write_if_new(path, content):
 
 
 class SourceTree:
-    """`root` is the checkout, `copy` a folder of its own."""
+    """`root` is the checkout, `copy` a folder of its own. The sources in `alone` are compiled outside
+    their bundles, so that a patch recompiles one source instead of sixteen."""
 
-    def __init__(self, root, copy):
+    def __init__(self, root, copy, alone=()):
         self.root = root
         self.copy = copy
-        self.digest = ""
+        self.alone = alone
 
     @contextlib.contextmanager
     def locked(self):
@@ -49,17 +48,13 @@ class SourceTree:
     def refresh(self):
         """Makes the copy equal to the checkout, what an interrupted run left broken included."""
         paths = sorted(set(subprocess.check_output([OWN_FILES], cwd=self.root, text=True).splitlines()))
-        state = hashlib.sha256()
         for path in paths:
             with open(os.path.join(self.root, path), "rb") as stream:
                 content = stream.read()
             target = os.path.join(self.copy, path)
             write_if_new(target, content)
             shutil.copymode(os.path.join(self.root, path), target)
-            if not path.endswith(WITHOUT_MEANING):
-                state.update(path.encode() + b"\0" + content)
         self._remove_others(set(paths))
-        self.digest = state.hexdigest()[:12]
 
     def _remove_others(self, paths):
         for folder, folders, files in os.walk(self.copy):
@@ -71,15 +66,16 @@ class SourceTree:
                     os.remove(path)
 
     def program(self, name):
-        return os.path.join(self.copy, BUILD, "bin", name)
+        return os.path.join(self.copy, "build", PRESET, "bin", name)
 
     def configure(self):
-        subprocess.run(["cmake/configure", "release"], cwd=self.copy, check=True,
-                       stdout=subprocess.DEVNULL)
+        for command in (["cmake/configure", PRESET],
+                        ["cmake", "--preset", PRESET, "-D", "QUORATE_ALONE=" + ";".join(self.alone)]):
+            subprocess.run(command, cwd=self.copy, check=True, stdout=subprocess.DEVNULL)
 
     def build(self, targets, jobs):
         """Empty when all is built, else what the compiler said."""
-        done = subprocess.run(["cmake", "--build", "--preset", "release", "-j", str(jobs),
+        done = subprocess.run(["cmake", "--build", "--preset", PRESET, "-j", str(jobs),
                                "--target", *targets], cwd=self.copy, check=False, text=True,
                               stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
         return done.stdout if done.returncode else ""

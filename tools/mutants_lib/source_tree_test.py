@@ -5,6 +5,7 @@ import subprocess
 import sys
 import tempfile
 import unittest
+from unittest import mock
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 
@@ -51,14 +52,10 @@ class SourceTreeTest(unittest.TestCase):
         self.tree.refresh()
         self.assertEqual(os.stat(path).st_mtime, 1)
 
-    def test_digest_follows_code_and_not_text(self):
-        before = self.tree.digest
-        self.write("below/b.md", "other text\n")
-        self.tree.refresh()
-        self.assertEqual(self.tree.digest, before)
-        self.write("a.cc", "three\n")
-        self.tree.refresh()
-        self.assertNotEqual(self.tree.digest, before)
+    def test_compiles_the_given_sources_alone(self):
+        with mock.patch.object(subprocess, "run") as run:
+            SourceTree(self.root, self.tree.copy, ["a.cc", "below/b.cc"]).configure()
+        self.assertIn("QUORATE_ALONE=a.cc;below/b.cc", run.call_args.args[0])
 
     def test_is_broken_for_a_while(self):
         with self.assertRaises(ValueError), self.tree.broken_by(mutant.parse("m", PATCH)):
