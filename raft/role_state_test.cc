@@ -9,14 +9,14 @@ constexpr ReplicaId kSelf(1);
 constexpr ReplicaId kOther(2);
 constexpr ReplicaId kThird(3);
 
-RoleState InTerm(uint64_t term) {
+RoleState StateInTerm(uint64_t term) {
   HardState stored;
   stored.term = Term(term);
   return RoleState(kSelf, stored);
 }
 
 TEST(StandingTest, OneVoteATermAndNoneOnceALeaderIsKnown) {
-  RoleState role_state = InTerm(4);
+  RoleState role_state = StateInTerm(4);
   EXPECT_TRUE(role_state.IsVoteFree(kOther, Term(4)));
   role_state.Vote(kOther);
   EXPECT_TRUE(role_state.IsVoteFree(kOther, Term(4))) << "its answer may have got lost";
@@ -29,7 +29,7 @@ TEST(StandingTest, OneVoteATermAndNoneOnceALeaderIsKnown) {
 }
 
 TEST(StandingTest, OnlyACampaignEntersATermByItself) {
-  RoleState role_state = InTerm(4);
+  RoleState role_state = StateInTerm(4);
   role_state.Follow(Term(4), kOther);
   EXPECT_TRUE(role_state.PreCampaign());
   EXPECT_EQ(role_state.term(), Term(4));
@@ -43,7 +43,7 @@ TEST(StandingTest, OnlyACampaignEntersATermByItself) {
 }
 
 TEST(StandingTest, TellsOnlyOfWhatChanges) {
-  RoleState role_state = InTerm(4);
+  RoleState role_state = StateInTerm(4);
   EXPECT_FALSE(role_state.Follow(Term(4), ReplicaId()));
   EXPECT_TRUE(role_state.Follow(Term(4), kOther));
   EXPECT_FALSE(role_state.Follow(Term(4), kOther)) << "each message of a leader comes by here";

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "common/status_macros.h"
+#include "proto/feature_level.h"
 #include "server/cluster/state/cluster_state.h"
 #include "server/entry/redis_services.h"
 #include "server/entry/request_entry.h"
@@ -15,7 +16,9 @@
 namespace quorate {
 
 Node::Node(const Runtime& runtime, NodeOptions options)
-    : runtime_(runtime), options_(std::move(options)), parts_(std::make_unique<Parts>()) {}
+    : runtime_(runtime), options_(std::move(options)), parts_(std::make_unique<Parts>()) {
+  parts_->view.RequireLevel(LevelRequiredBy(options_.replication.feature_level));
+}
 
 Node::~Node() {
   if (parts_->started && !parts_->stopped) {

@@ -320,7 +320,7 @@ void NodeMetrics::AddCluster() {
         if (view == nullptr) {
           return Samples();
         }
-        const PartitionCounts counts = CountPartitions(
+        const PartitionsByHealth counts = CountPartitions(
             view->state(), [this](NodeId node) { return parts_.liveness->SeemsAlive(node); });
         return Samples{{{"all"}, static_cast<double>(counts.whole)},
                        {{"some"}, static_cast<double>(counts.short_of_some)},

@@ -35,11 +35,8 @@ using internal::v1::ClusterState;
 constexpr uint64_t kFleet = 100;
 constexpr uint32_t kKeyspacesOfFleet = 50;
 constexpr uint32_t kPartitionsEach = 2048;
-// Feature levels: of a cluster that stores its state whole, and of one that does not.
-constexpr uint32_t kWhole = StoredState::kDeltasFrom - 1;
-constexpr uint32_t kByDeltas = StoredState::kDeltasFrom;
 
-ClusterCommand Announcement(uint64_t node, uint64_t boot, uint32_t level) {
+ClusterCommand Announcement(uint64_t node, uint64_t boot) {
   ClusterCommand command;
   internal::v1::NodeRecord* const record = node == 1 && boot == 1
                                                ? command.mutable_init()->mutable_first_node()
@@ -51,8 +48,7 @@ ClusterCommand Announcement(uint64_t node, uint64_t boot, uint32_t level) {
   record->mutable_node()->set_http_address(fmt::format("node-{}.example.net:7402", node));
   record->mutable_node()->set_zone(fmt::format("eu/z{}", node % 3));
   record->mutable_node()->set_weight(1);
-  record->mutable_node()->set_feature_level(level);
-  command.set_origin(level == kByDeltas ? 0x9e3779b97f4a7c15 : 0);
+  command.set_origin(0x9e3779b97f4a7c15);
   if (command.has_init()) {
     command.mutable_init()->set_cluster_id(std::string(kIdBytes, 'C'));
     command.mutable_init()->set_meta_incarnation(1);
@@ -60,10 +56,10 @@ ClusterCommand Announcement(uint64_t node, uint64_t boot, uint32_t level) {
   return command;
 }
 
-ClusterState Fleet(uint32_t level) {
+ClusterState Fleet() {
   ClusterState state;
   for (uint64_t node = 1; node <= kFleet; ++node) {
-    EXPECT_TRUE(ApplyClusterCommand(&state, Announcement(node, 1, level)).ok());
+    EXPECT_TRUE(ApplyClusterCommand(&state, Announcement(node, 1)).ok());
   }
   for (uint32_t i = 0; i < kKeyspacesOfFleet; ++i) {
     ClusterCommand command;
@@ -159,7 +155,7 @@ struct ChangeCost {
 // A voter of the meta group and another node.
 class FleetPair {
  public:
-  explicit FleetPair(uint32_t level) : FleetPair(Fleet(level)) {}
+  FleetPair() : FleetPair(Fleet()) {}
 
   [[nodiscard]] const ClusterState& state() const { return voter_.view().state(); }
 
@@ -174,14 +170,10 @@ class FleetPair {
       voter_.Run();
     });
     const uint64_t epoch = state().epoch();
-    const bool whole = FeatureLevelIn(state()) == kWhole;
-    const std::string sent = whole ? state().SerializeAsString()
-                                   : voter_.keeper().ChangesBetween(epoch - 1, epoch).at(0);
+    const std::string sent = voter_.keeper().ChangesBetween(epoch - 1, epoch).at(0);
     cost.sent = sent.size();
     cost.at_others_ms = ProcessorMs([&] {
-      if (ClusterState all; whole && all.ParseFromString(sent)) {
-        other_.keeper().Offer(std::move(all));
-      } else if (internal::v1::ClusterDelta delta; delta.ParseFromString(sent)) {
+      if (internal::v1::ClusterDelta delta; delta.ParseFromString(sent)) {
         other_.keeper().OfferChanges({delta});
       }
       other_.Run();
@@ -195,7 +187,7 @@ class FleetPair {
   explicit FleetPair(const ClusterState& fleet) : voter_(fleet), other_(fleet) {
     StateRow row;
     const std::string bytes = fleet.SerializeAsString();
-    meta_.RestoreCluster(FeatureLevelIn(fleet) == kWhole ? bytes : row.Begin(bytes));
+    meta_.RestoreCluster(row.Begin(bytes));
   }
 
   FleetNode voter_;
@@ -225,29 +217,21 @@ ChangeCost CostOfChanges(FleetPair* pair, Make make) {
 }
 
 TEST(StateScaleTest, AChangeCostsWhatItChangesAndNotWhatThereIs) {
-  for (const uint32_t level : {kWhole, kByDeltas}) {
-    FleetPair pair(level);
-    const std::pair<const char*, ChangeCost> costs[] = {
-        {"a replica moves", CostOfChanges(&pair, [&](int i) { return MoveIn(pair.state(), i); })},
-        {"a node restarts", CostOfChanges(&pair, [&](int i) {
-           return Announcement(7 + static_cast<uint64_t>(i), 2, level);
-         })}};
-    for (const auto& [what, cost] : costs) {
-      fmt::print(
-          "{}, {}: bytes sent {}, to a cache {}, to a voter's data {}; processor {:.1f} ms, at a "
-          "voter {:.1f} ms\n",
-          what, level == kWhole ? "whole" : "delta", cost.sent, cost.to_cache, cost.to_replica,
-          cost.at_others_ms, cost.at_voter_ms);
-      if (level == kByDeltas) {
-        EXPECT_LT(std::max({cost.sent, cost.to_cache, cost.to_replica}), 500u) << what;
-      }
-    }
-    if (level == kByDeltas) {
-      fmt::print("of that, finding a node's replicas: {:.1f} ms; a copy of the state: {:.1f} ms\n",
-                 ProcessorMs([&] { EXPECT_FALSE(SpecsOf(pair.state(), NodeId(5)).empty()); }),
-                 ProcessorMs([&] { EXPECT_NE(ClusterState(pair.state()).epoch(), 0u); }));
-    }
+  FleetPair pair;
+  const std::pair<const char*, ChangeCost> costs[] = {
+      {"a replica moves", CostOfChanges(&pair, [&](int i) { return MoveIn(pair.state(), i); })},
+      {"a node restarts",
+       CostOfChanges(&pair, [&](int i) { return Announcement(7 + static_cast<uint64_t>(i), 2); })}};
+  for (const auto& [what, cost] : costs) {
+    fmt::print(
+        "{}: bytes sent {}, to a cache {}, to a voter's data {}; processor {:.1f} ms, at a "
+        "voter {:.1f} ms\n",
+        what, cost.sent, cost.to_cache, cost.to_replica, cost.at_others_ms, cost.at_voter_ms);
+    EXPECT_LT(std::max({cost.sent, cost.to_cache, cost.to_replica}), 500u) << what;
   }
+  fmt::print("of that, finding a node's replicas: {:.1f} ms; a copy of the state: {:.1f} ms\n",
+             ProcessorMs([&] { EXPECT_FALSE(SpecsOf(pair.state(), NodeId(5)).empty()); }),
+             ProcessorMs([&] { EXPECT_NE(ClusterState(pair.state()).epoch(), 0u); }));
 }
 
 // From the disk to the node's replicas.
@@ -270,7 +254,7 @@ void PrintStart(const char* what, FleetDisk* disk, uint64_t epoch) {
 
 // Changes until one is written as a new base, a hundred to a sync.
 TEST(StateScaleTest, NewBasesCostEachChangeLittleAndKeepAStartShort) {
-  ClusterState state = Fleet(kByDeltas);
+  ClusterState state = Fleet();
   FleetDisk disk;
   ASSERT_TRUE(disk.records().SaveClusterCache(state.SerializeAsString()).ok());
   PrintStart("whole", &disk, state.epoch());
@@ -283,7 +267,7 @@ TEST(StateScaleTest, NewBasesCostEachChangeLittleAndKeepAStartShort) {
     const uint64_t epoch = state.epoch();
     std::vector<std::string> deltas;
     for (uint64_t node = 1; node <= kFleet; ++node) {
-      const ClusterCommand command = Announcement(node, 2 + changes++, kByDeltas);
+      const ClusterCommand command = Announcement(node, 2 + changes++);
       ASSERT_TRUE(ApplyClusterCommand(&state, command).ok());
       deltas.push_back(
           DeltaOf(command, state).value_or(internal::v1::ClusterDelta()).SerializeAsString());
@@ -301,7 +285,7 @@ TEST(StateScaleTest, NewBasesCostEachChangeLittleAndKeepAStartShort) {
 }
 
 TEST(StateScaleTest, AClientsStartCostsTheKeyspaceThatItUses) {
-  const ClusterView view(Fleet(kByDeltas), NodeId(5));
+  const ClusterView view(Fleet(), NodeId(5));
   fakes::FakeReplicaHost host(NodeId(5));
   for (const ReplicaSpec& spec : SpecsOf(view.state(), view.self())) {
     host.leaders[spec.group] = view.self();

@@ -9,12 +9,10 @@
 #include "proto/error_detail.h"
 #include "server/admin/admin_change.h"
 #include "server/admin/admin_service.h"
-#include "server/cluster/state/cluster_state.h"
 #include "server/cluster/state/cluster_state_copy.h"
 #include "server/cluster/state/keyspace_policy.h"
 #include "server/cluster/state/state_lookup.h"
 #include "server/jobs/copy/copy_plan.h"
-#include "server/replication/feature_level.h"
 #include "server/service/known_fields.h"
 #include "server/service/routing.h"
 #include "server/service/validate.h"
@@ -50,7 +48,7 @@ absl::StatusOr<std::optional<ClusterCommand>> PlanAlteration(
   command.mutable_alter_keyspace()->set_keyspace_id(keyspace.keyspace_id());
   *command.mutable_alter_keyspace()->mutable_policy() = policy;
   command.mutable_alter_keyspace()->set_policy_epoch(keyspace.policy_epoch());
-  command.mutable_alter_keyspace()->set_waits_for_ttl(FeatureLevelIn(state) >= kPolicyEpochsFrom);
+  command.mutable_alter_keyspace()->set_waits_for_ttl(true);
   return IfItChanges(state, command);
 }
 

@@ -15,7 +15,6 @@
 #include "server/cluster/state/cluster_state_hidden.h"
 #include "server/cluster/state/keyspace_policy.h"
 #include "server/jobs/copy/copy_plan.h"
-#include "server/replication/feature_level.h"
 #include "server/service/known_fields.h"
 
 namespace quorate {
@@ -109,7 +108,7 @@ absl::Status ReserveDisks(const ClusterView& view, const ReconcileReport* report
   if (source == nullptr) {  // a clone must not crowd out the kept keyspace that it copies
     CountKeptAsFree(view.state(), &observed);
   }
-  planned->set_expected_bytes(FeatureLevelIn(view.state()) >= kRestoreSizesFrom ? bytes : 0);
+  planned->set_expected_bytes(bytes);
   return CheckCopyFits(view, observed, bytes, *planned);
 }
 

@@ -80,11 +80,6 @@ void AdminChanges::Run(const std::shared_ptr<AdminChange>& change) const {
     }
     return;
   }
-  // A node of an earlier version would refuse it when applied, and have another state from then on.
-  if (const absl::Status known = CheckAllKnow((*view)->state(), **planned); !known.ok()) {
-    change->done(known, false);
-    return;
-  }
   if (change->dry_run) {
     // A dry run proposes nothing, so check here: a node may believe that it leads long after the
     // other voters are gone.
@@ -95,7 +90,10 @@ void AdminChanges::Run(const std::shared_ptr<AdminChange>& change) const {
       return;
     }
     internal::v1::ClusterState state = (*view)->state();
-    absl::Status tried = ApplyClusterCommand(&state, **planned);
+    absl::Status tried = meta_->CheckUpgradeAllows(**view, **planned);
+    if (tried.ok()) {
+      tried = ApplyClusterCommand(&state, **planned);
+    }
     change->done(tried.ok() ? absl::StatusOr<internal::v1::ClusterState>(std::move(state)) : tried,
                  true);
     return;
@@ -174,7 +172,7 @@ void AdminChanges::AwaitVisible(const std::shared_ptr<AdminChange>& change) cons
 }
 
 absl::StatusOr<AdminChanges::View> AdminChanges::ViewOfLeader() const {
-  ASSIGN_OR_RETURN(auto view, context_->view->Served());
+  ASSIGN_OR_RETURN(auto view, context_->view->Current());
   if (meta_->IsLedHere()) {
     return view;
   }

@@ -14,7 +14,6 @@
 #include "server/cluster/state/cluster_state_moves.h"
 #include "server/cluster/state/keyspace_policy.h"
 #include "server/cluster/state/state_lookup.h"
-#include "server/replication/feature_level.h"
 #include "server/service/routing.h"
 #include "server/service/validate.h"
 
@@ -32,7 +31,6 @@ absl::StatusOr<std::optional<ClusterCommand>> PlanMove(const ClusterState& state
                                                        const PartitionPlacement& placement,
                                                        const kv::v1::MovePartitionRequest& asked) {
   const bool open = placement.coming_size() > 0;
-  const bool pins = FeatureLevelIn(state) >= kBalancingFrom;
   ClusterCommand command;
   if (asked.cancel()) {
     if (!open || WasCancelled(placement)) {
@@ -40,7 +38,7 @@ absl::StatusOr<std::optional<ClusterCommand>> PlanMove(const ClusterState& state
     }
     command.mutable_cancel_move()->set_group_id(placement.group_id());
     command.mutable_cancel_move()->set_placement_epoch(placement.epoch());
-    command.mutable_cancel_move()->set_pin(pins);
+    command.mutable_cancel_move()->set_pin(true);
     return command;
   }
   const Replicas& target = open ? placement.coming() : placement.replicas();
@@ -74,7 +72,7 @@ absl::StatusOr<std::optional<ClusterCommand>> PlanMove(const ClusterState& state
   command.mutable_begin_move()->add_leaving(leaving->incarnation());
   command.mutable_begin_move()->add_to_nodes(asked.to_node());
   command.mutable_begin_move()->set_placement_epoch(placement.epoch());
-  command.mutable_begin_move()->set_pin(pins);
+  command.mutable_begin_move()->set_pin(true);
   return IfItChanges(state, command);
 }
 

@@ -15,7 +15,6 @@
 #include "server/cluster/state/keyspace_policy.h"
 #include "server/cluster/state/replica_specs.h"
 #include "server/cluster/state/state_lookup.h"
-#include "server/replication/feature_level.h"
 #include "server/service/routing.h"
 #include "server/service/validate.h"
 

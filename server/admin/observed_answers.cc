@@ -9,8 +9,6 @@
 #include "fmt/format.h"
 #include "proto/error_detail.h"
 #include "proto/keyspace_settings.h"
-#include "server/cluster/state/cluster_state.h"
-#include "server/replication/feature_level.h"
 #include "server/service/routing.h"
 
 namespace quorate {
@@ -77,11 +75,6 @@ absl::StatusOr<kv::v1::GetSamplesResponse> SamplesAnswerOf(const ClusterView& vi
                                                            const kv::v1::GetSamplesRequest& request,
                                                            const RequestSampler& sampler) {
   ASSIGN_OR_RETURN(const auto keyspace, RequireKeyspace(view, request.keyspace()));
-  if (const uint32_t level = FeatureLevelIn(view.state()); level < kSamplingFrom) {
-    return MakeError(kv::v1::REASON_NOT_AVAILABLE_YET, kv::v1::OUTCOME_NOT_DONE,
-                     fmt::format("sampling needs feature level {} on all nodes; the cluster has {}",
-                                 kSamplingFrom, level));
-  }
   const Duration window =
       std::chrono::milliseconds(request.window_ms() == 0 ? UINT32_MAX : request.window_ms());
   RequestSampler::Listing listing =

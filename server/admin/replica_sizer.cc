@@ -13,23 +13,23 @@
 namespace quorate {
 namespace {
 
-absl::StatusOr<ReplicaSample> CountedSizeOf(const DataStore& data, ReplicaId cache) {
+absl::StatusOr<SampledSize> CountedSizeOf(const DataStore& data, ReplicaId cache) {
   ASSIGN_OR_RETURN(const auto meta, data.ReadMeta(data.Snapshot(), cache));
-  return ReplicaSample{.keys = meta.cached_keys(), .bytes = meta.cached_bytes(), .exact = true};
+  return SampledSize{.keys = meta.cached_keys(), .bytes = meta.cached_bytes(), .exact = true};
 }
 
-absl::StatusOr<ReplicaSample> MeasureReplica(const DataStore& data, const ClusterView& view,
-                                             const kv::v1::ReplicaStatus& replica,
-                                             SampleBounds bounds) {
+absl::StatusOr<SampledSize> MeasureReplica(const DataStore& data, const ClusterView& view,
+                                           const kv::v1::ReplicaStatus& replica,
+                                           SampleBounds bounds) {
   const ReplicaId id(replica.incarnation());
   const kv::v1::Keyspace* const keyspace = view.keyspace(replica.keyspace());
   const bool is_redis = keyspace != nullptr && IsRedis(keyspace->policy());
   bounds.bytes_max /= is_redis ? 2 : 1;
   // Only a cache's replica has a size already, with its hits and misses.
-  ASSIGN_OR_RETURN(ReplicaSample size,
+  ASSIGN_OR_RETURN(SampledSize size,
                    replica.has_size() ? CountedSizeOf(data, id) : data.Sample(id, bounds));
   if (is_redis) {  // scripts and the pages of collections are records, but not keys
-    ASSIGN_OR_RETURN(const ReplicaSample users,
+    ASSIGN_OR_RETURN(const SampledSize users,
                      SampleKeysBeginningWith(redis::kUserKeyKind, data, id, bounds));
     size.keys = users.keys;
     size.exact &= users.exact;

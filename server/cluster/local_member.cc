@@ -2,8 +2,6 @@
 
 #include <utility>
 
-#include "server/replication/feature_level.h"
-
 namespace quorate {
 
 LocalMember::LocalMember(const Runtime& runtime, const Parts& parts, kv::v1::Node announced,
@@ -22,22 +20,17 @@ void LocalMember::PublishIdentity(const NodeIdentity& identity) {
                              .address = address(),
                              .disk_id = identity.disk_id,
                              .boot = identity.boot,
-                             .nonce = identity.nonce});
+                             .nonce = identity.nonce,
+                             .feature_level = feature_level()});
   parts_.publisher->SetSelf(identity.node_id);
 }
 
-internal::v1::NodeRecord LocalMember::Announcement(uint32_t cluster_level) const {
+internal::v1::NodeRecord LocalMember::Announcement() const {
   internal::v1::NodeRecord record;
   *record.mutable_node() = announced_;
   record.mutable_node()->set_node_id(identity_.node_id.value());
   record.set_disk_id(identity_.disk_id);
   record.set_boot(identity_.boot);
-  // Earlier versions do not compare these fields, so they would skip a change that the others
-  // apply.
-  if (cluster_level < kRedisFrom) {
-    record.mutable_node()->clear_resp_address();
-    record.mutable_node()->clear_resp_keyspace();
-  }
   return record;
 }
 

@@ -46,8 +46,9 @@ class LocalMember {
   [[nodiscard]] const std::string& address() const { return announced_.peer_address(); }
   [[nodiscard]] bool IsUnjoined() const { return identity_.node_id.IsZero() && !saving_; }
   [[nodiscard]] bool IsMember() const { return !identity_.node_id.IsZero(); }
-  // Returns the record that a cluster at this feature level (0: unknown) should hold for this node.
-  [[nodiscard]] internal::v1::NodeRecord Announcement(uint32_t cluster_level = 0) const;
+  [[nodiscard]] uint32_t feature_level() const { return announced_.feature_level(); }
+  // Returns the record that the cluster state should hold for this node.
+  [[nodiscard]] internal::v1::NodeRecord Announcement() const;
 
   // Makes an unjoined node a member, and calls `then` with OK once that is durable. If the write
   // fails, `then` gets the error and the node stays unjoined.

@@ -83,7 +83,8 @@ Membership::Membership(const Runtime& runtime, const Parts& parts, const Members
                           .host = parts.host,
                           .view = parts.view,
                           .meta = parts.meta,
-                          .publisher = parts.publisher}) {}
+                          .publisher = parts.publisher,
+                          .liveness = parts.liveness}) {}
 
 void Membership::Start(internal::v1::ClusterState cached, ViewListener* listener) {
   listener_ = listener;
@@ -200,11 +201,15 @@ void Membership::Dispatch(const Envelope& envelope) {
 }
 
 void Membership::OnHeartbeat(const Envelope& envelope, const ClusterView* view) {
-  const internal::v1::NodeHeartbeat& heartbeat = envelope.heartbeat();
-  internal::v1::StateMark mark = heartbeat.mark();
-  mark.set_epoch(heartbeat.epoch());  // older versions send only the epoch
+  if (const NodeId sender(envelope.from_node()); parts_.addresses->IsTooOld(sender)) {
+    // It may still serve clients, so nobody may remove it or recover the cluster without it.
+    if (view == nullptr || !parts_.view->CheckUpgraded(*view).ok()) {
+      parts_.liveness->HeardTooOld(sender);
+    }
+    return;
+  }
   // This comes first: the handlers below ask MetaClient whether the sender has diverged.
-  parts_.meta->OnHeartbeat(envelope, parts_.publisher->RefusalOf(mark));
+  parts_.meta->OnHeartbeat(envelope, parts_.publisher->RefusalOf(envelope.heartbeat().mark()));
   gauge_.OnHeartbeat(envelope);
   load_.OnHeartbeat(envelope);
   placement_controller_.OnHeartbeat(envelope);
@@ -264,7 +269,7 @@ void Membership::ApplyView(const ClusterView& view) {
     }
   }
   parts_.addresses->SetState(state);
-  parts_.host->SetFeatureLevel(FeatureLevelIn(state));
+  parts_.host->SetFeatureLevel(view.feature_level());
   parts_.host->SetReplicas(SpecsOf(state, view.self()));
 }
 

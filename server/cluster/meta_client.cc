@@ -6,11 +6,10 @@
 
 #include "fmt/format.h"
 #include "proto/error_detail.h"
-#include "server/cluster/state/cluster_state.h"
 #include "server/cluster/state/lineage.h"
 #include "server/cluster/state/state_lookup.h"
 #include "server/cluster/state/state_recovery.h"
-#include "server/replication/feature_level.h"
+#include "server/cluster/state/upgrade_rule.h"
 #include "server/runtime/log.h"
 
 namespace quorate {
@@ -111,6 +110,11 @@ std::string MetaClient::WhyBlocked(const ClusterView& view) const {
   return "";
 }
 
+absl::Status MetaClient::CheckUpgradeAllows(const ClusterView& view,
+                                            const internal::v1::ClusterCommand& command) const {
+  return HelpsUpgrade(command) ? absl::OkStatus() : view_->CheckUpgraded(view);
+}
+
 void MetaClient::Propose(internal::v1::ClusterCommand command, MonotonicTime deadline,
                          absl::AnyInvocable<void(absl::Status)> done) const {
   if (const auto view = view_->Get(); view != nullptr) {
@@ -118,10 +122,12 @@ void MetaClient::Propose(internal::v1::ClusterCommand command, MonotonicTime dea
       done(MakeError(kv::v1::REASON_NO_LEADER, kv::v1::OUTCOME_NOT_DONE, why));
       return;
     }
-    if (FeatureLevelIn(view->state()) >= kDescentFrom) {
-      command.set_origin(origin());
-      *command.mutable_seen() = MarkOf(view->state());
+    if (absl::Status allowed = CheckUpgradeAllows(*view, command); !allowed.ok()) {
+      done(std::move(allowed));
+      return;
     }
+    command.set_origin(origin());
+    *command.mutable_seen() = MarkOf(view->state());
   }
   host_->ProposeCluster(std::move(command), deadline,
                         [this, done = std::move(done)](absl::Status status) mutable {

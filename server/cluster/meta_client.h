@@ -54,6 +54,9 @@ class MetaClient {
   // Records a peer's state and leader hint. `refusal` is why we rejected that state, if we did.
   void OnHeartbeat(const internal::v1::Envelope& envelope, absl::Status refusal = {});
 
+  // Fails if the command must wait until older nodes are upgraded (state/upgrade_rule.h).
+  [[nodiscard]] absl::Status CheckUpgradeAllows(const ClusterView& view,
+                                                const internal::v1::ClusterCommand& command) const;
   // Has the contract of ReplicaHost::ProposeCluster.
   void Propose(internal::v1::ClusterCommand command, MonotonicTime deadline,
                absl::AnyInvocable<void(absl::Status)> done) const;

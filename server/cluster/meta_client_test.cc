@@ -1,10 +1,10 @@
 #include "server/cluster/meta_client.h"
 
 #include "gtest/gtest.h"
+#include "proto/feature_level.h"
 #include "server/cluster/state/lineage.h"
 #include "server/cluster/state/state_lookup.h"
 #include "server/cluster/test_node.h"
-#include "server/replication/feature_level.h"
 
 namespace quorate {
 namespace {
@@ -83,16 +83,28 @@ class ProposalsTest : public ::testing::Test {
   internal::v1::ClusterState state_;
 };
 
-TEST_F(ProposalsTest, AreSignedOnceAllNodesKnowOfThat) {
-  ASSERT_TRUE(Proposes());
-  EXPECT_EQ(node_.host.proposed[0].origin(), 0u);
-  for (internal::v1::NodeRecord& record : *state_.mutable_nodes()) {
-    record.mutable_node()->set_feature_level(kDescentFrom);
-  }
-  node_.Publish(state_);
+TEST_F(ProposalsTest, AreSigned) {
   ASSERT_TRUE(Proposes());
   EXPECT_EQ(node_.host.proposed[0].origin(), node_.own->identity().nonce);
   EXPECT_EQ(node_.host.proposed[0].seen().epoch(), 5u);
+}
+
+TEST_F(ProposalsTest, OnlyAnnouncementsAndRemovalsAreMadeWhileANodeIsNotUpgraded) {
+  node_.view.RequireLevel(kFeatureLevelOldest);
+  std::vector<internal::v1::ClusterCommand> commands(4);
+  commands[0].mutable_upsert_node();
+  commands[1].mutable_set_node_state()->set_removed(true);
+  commands[2].mutable_set_node_state()->set_drained(true);
+  commands[3].mutable_begin_move();
+  int refused = 0;
+  for (const internal::v1::ClusterCommand& command : commands) {
+    node_.meta.Propose(command, MonotonicTime::max(),
+                       [&refused](const absl::Status& status) { refused += status.ok() ? 0 : 1; });
+  }
+  EXPECT_EQ(refused, 2);
+  ASSERT_EQ(node_.host.proposed.size(), 2u);
+  EXPECT_TRUE(node_.host.proposed[0].has_upsert_node());
+  EXPECT_TRUE(node_.host.proposed[1].set_node_state().removed());
 }
 
 TEST_F(ProposalsTest, AnOnlyVoterListensFirstButNotForEver) {

@@ -76,7 +76,7 @@ PeriodicTask::NextRun MetaRecovery::Poll() {
 MetaRecovery::Answer MetaRecovery::Advance(Call* call) {
   const auto view = parts_.view->Get();
   if (view == nullptr) {
-    return parts_.view->Served().status();
+    return parts_.view->Current().status();
   }
   if (NodeId(call->request.node_id()) != view->self()) {
     return InvalidField("node_id", fmt::format("this is node {}, not {}", view->self().value(),
@@ -150,16 +150,21 @@ absl::Status MetaRecovery::Refusal(const ClusterView& view, const Call& call) co
   if (const absl::Status store = parts_.host->StoreHealth(); !store.ok()) {
     return InvalidField("node_id", "this node's store has failed: choose another one");
   }
+  // This node cannot tell whether those have a working meta group.
+  for (const internal::v1::NodeRecord& record : view.state().nodes()) {
+    const NodeId node(record.node().node_id());
+    if (parts_.liveness->IsAlive(node) &&
+        parts_.liveness->Of(node).value_or(Liveness::Peer()).is_too_old) {
+      return InvalidField(
+          "node_id",
+          fmt::format("node {} runs an older release: upgrade or stop it first", node.value()));
+    }
+  }
   const auto led_by = [](NodeId node) {
     return InvalidField("node_id",
                         fmt::format("the meta group is not lost: node {} leads it", node.value()));
   };
   for (const auto& [node, peer] : parts_.meta->peers().All(view)) {
-    if (!peer.reports_descent) {
-      return MakeError(
-          kv::v1::REASON_NOT_AVAILABLE_YET, kv::v1::OUTCOME_NOT_DONE,
-          fmt::format("node {} runs an earlier version: upgrade or stop it first", node.value()));
-    }
     if (peer.relation != PeerStates::Relation::kOther && peer.led > call.began) {
       return led_by(node);
     }

@@ -12,6 +12,7 @@
 #include "kv/v1/admin.pb.h"
 #include "server/cluster/local_member.h"
 #include "server/cluster/meta_client.h"
+#include "server/cluster/peers/liveness.h"
 #include "server/cluster/state/cluster_view.h"
 #include "server/cluster/state/state_publisher.h"
 #include "server/replication/replica_host.h"
@@ -35,6 +36,7 @@ class MetaRecovery {
     const PublishedView* view;
     const MetaClient* meta;
     StatePublisher* publisher;
+    const Liveness* liveness;
   };
 
   MetaRecovery(const Runtime& runtime, const Parts& parts)

@@ -78,6 +78,9 @@ NodeReadiness Readiness::Get() const {
   if (!readiness.ready()) {
     return readiness;  // its replicas lack leaders because of the store, not the network
   }
+  if (const absl::Status upgraded = parts_.view->CheckUpgraded(**view); !upgraded.ok()) {
+    readiness.causes.push_back({.what = std::string(upgraded.message()), .fix = ""});
+  }
   const auto diverged = parts_.meta == nullptr ? std::nullopt : parts_.meta->Divergence();
   for (const auto& cause : {diverged, WaitingFor(**view), LostContact()}) {
     if (cause) {

@@ -16,10 +16,10 @@ class PeerRoutes;
 
 // Decides whether the node is ready, and explains why not. A ready node is a member with the
 // cluster's state and a healthy store, is not stopping, has seen a leader for each replica since it
-// started, and has not lost contact with the cluster. The leader condition is latched: later
-// elections and new keyspaces do not make the node unready, and their requests fail with NO_LEADER.
-// Contact is lost when most replicas have had no leader, or no peer has heard the node, for
-// kContactLostAfter. Thread-safe.
+// started, waits for no upgrade of another node, and has not lost contact with the cluster. The
+// leader condition is latched: later elections and new keyspaces do not make the node unready, and
+// their requests fail with NO_LEADER. Contact is lost when most replicas have had no leader, or no
+// peer has heard the node, for kContactLostAfter. Thread-safe.
 class Readiness {
  public:
   // About ten elections. A node that still has no leaders by then cannot reach a majority.

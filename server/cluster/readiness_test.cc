@@ -84,7 +84,7 @@ TEST_F(ReadinessTest, NodeThatNoPeerHearsHasLostContact) {
     }
     return readiness.Get();
   };
-  EXPECT_TRUE(while_peer_hears({}).ready()) << "older versions name nobody";
+  EXPECT_TRUE(while_peer_hears({}).ready()) << "a peer that hears nobody is at fault itself";
   EXPECT_THAT(while_peer_hears({NodeId(3)}).Reason(), HasSubstr("no other node hears"));
   EXPECT_TRUE(while_peer_hears({NodeId(1), NodeId(3)}).ready());
 }

@@ -13,7 +13,7 @@
 namespace quorate {
 namespace {
 
-constexpr size_t kTraceIdBytesMax = 32;
+constexpr size_t kLoggedTraceIdBytesMax = 32;
 
 // "-" for what never began or never ended.
 std::string Milliseconds(std::optional<MonotonicTime> from, std::optional<MonotonicTime> to) {
@@ -49,7 +49,7 @@ std::string TraceIdText(const kv::v1::RequestHeader* header) {
   if (header == nullptr || header->trace().trace_id().empty()) {
     return "-";
   }
-  return ToHex(header->trace().trace_id().substr(0, kTraceIdBytesMax));
+  return ToHex(header->trace().trace_id().substr(0, kLoggedTraceIdBytesMax));
 }
 
 std::string ResultText(const absl::Status& status) {

@@ -3,9 +3,7 @@
 #include <algorithm>
 
 #include "common/routing_key.h"
-#include "server/cluster/state/cluster_state.h"
 #include "server/cluster/state/keyspace_policy.h"
-#include "server/replication/feature_level.h"
 
 namespace quorate {
 namespace {
@@ -19,7 +17,7 @@ using kv::v1::RequestSample;
 // and waiting for kWaitMax would show a network partition late.
 constexpr Duration kSettleTime = std::chrono::seconds(1);
 // The sample of a request that takes longer than this is dropped.
-constexpr Duration kRequestTimeMax = std::chrono::seconds(60);
+constexpr Duration kSampledRequestTimeMax = std::chrono::seconds(60);
 
 uint64_t SeriesOf(const kv::v1::Keyspace& keyspace) {
   return MixSeed(keyspace.keyspace_id(), RoutingHash(keyspace.policy().SerializeAsString()));
@@ -46,7 +44,7 @@ RequestSampler::RequestSampler(const Parts& parts)
 uint64_t RequestSampler::Open(const ClusterView& view, uint64_t group, RequestSample sample,
                               MonotonicTime now) {
   const ClusterView::Group place = view.group(group);
-  if (place.placement == nullptr || FeatureLevelIn(view.state()) < kSamplingFrom) {
+  if (place.placement == nullptr) {
     return 0;
   }
   sample.set_node_id(view.self().value());
@@ -215,7 +213,7 @@ void RequestSampler::Poll() {
     for (auto each = open_.begin(); each != open_.end();) {
       OpenSample& open = each->second;
       const Duration age = now - open.answered.value_or(open.begun);
-      if (open.answered ? open.awaited.empty() || age >= kWaitMax : age >= kRequestTimeMax) {
+      if (open.answered ? open.awaited.empty() || age >= kWaitMax : age >= kSampledRequestTimeMax) {
         Keep(open);
         each = open_.erase(each);
         continue;

@@ -3,9 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "server/cluster/state/cluster_state.h"
-#include "server/replication/feature_level.h"
-
 namespace quorate {
 namespace {
 
@@ -89,8 +86,7 @@ void DeduplicationTrimmer::Start(Executor* loop) {
 
 void DeduplicationTrimmer::Poll() {
   const auto view = parts_.view->Get();
-  // Quorum owners wait for the level too, so that their node can still be downgraded.
-  if (view == nullptr || FeatureLevelIn(view->state()) < kTrimsFrom) {
+  if (view == nullptr) {
     return;
   }
   for (auto& [leader, request] :

@@ -20,11 +20,11 @@ using internal::v1::ReadPageRequest;
 using internal::v1::ReadPageResponse;
 using Replicas = google::protobuf::RepeatedPtrField<kv::v1::ReplicaRef>;
 
-constexpr Duration kAnswerTimeout = std::chrono::seconds(2);
+constexpr Duration kStreamAnswerTimeout = std::chrono::seconds(2);
 constexpr Duration kPauseAfterFailure = std::chrono::milliseconds(200);
 constexpr Duration kSettledEvery = std::chrono::seconds(1);
-constexpr uint64_t kPageEntries = 256;
-constexpr size_t kPageBytes = size_t{256} << 10;
+constexpr uint64_t kStreamPageEntries = 256;
+constexpr size_t kStreamPageBytes = size_t{256} << 10;
 // A distant source's pages grow until one takes this many round trips, of which the link idles for
 // one. Clients' requests on the same connection may wait for the others.
 constexpr int kRoundTripsPerPage = 3;
@@ -51,7 +51,7 @@ internal::v1::Command TakeMerges(ReadPageResponse& page, int first, uint64_t epo
   for (int i = first; i < page.entries_size(); ++i) {
     kv::v1::ScanEntry& entry = *page.mutable_entries(i);
     bytes += std::max(entry.key().size() + entry.value().size(), kCopiedEntryBytes);
-    if (i > first && bytes > kPageBytes) {
+    if (i > first && bytes > kStreamPageBytes) {
       break;
     }
     internal::v1::MergeCommand& merge = *command.mutable_merges()->add_merges();
@@ -234,7 +234,8 @@ Coroutine<> OwnerStream::Fence(Transfer* transfer, const Source* source) {
   request.set_group_id(transfer->group);
   request.set_placement_epoch(transfer->epoch);
   CO_ASSIGN(const OwnerAnswer answer, Await<OwnerAnswer>([&](auto done) {
-              parts_.owners->Ask(source->node, request, After(kAnswerTimeout), std::move(done));
+              parts_.owners->Ask(source->node, request, After(kStreamAnswerTimeout),
+                                 std::move(done));
             }));
   if (answer.out()) {
     transfer->quarantined.insert(source->owner);
@@ -281,20 +282,20 @@ Coroutine<> OwnerStream::Fetch(const Transfer* transfer, const Source* source, s
       std::min(kRoundTripsPerPage * round_trip, round_trip + kWaitBehindPageMax);
   const size_t share =
       std::min<size_t>(kDistantPagesBytesMax, parts_.bytes_per_second) / transfers_.size();
-  const size_t bytes_max = std::clamp(share, kPageBytes, kDistantPageBytesMax);
-  const size_t entries = std::clamp(reading->page_entries, kPageBytes / kCopiedEntryBytes,
+  const size_t bytes_max = std::clamp(share, kStreamPageBytes, kDistantPageBytesMax);
+  const size_t entries = std::clamp(reading->page_entries, kStreamPageBytes / kCopiedEntryBytes,
                                     bytes_max / kCopiedEntryBytes);
   ReadPageRequest request;
   request.set_group_id(GroupOfOwner(ReplicaId(source->owner)).value());
   request.set_partition_group_id(transfer->group);
   request.set_placement_epoch(transfer->epoch);
   request.set_begin(std::move(begin));
-  request.set_limit(wanted > Duration::zero() ? entries : kPageEntries);
+  request.set_limit(wanted > Duration::zero() ? entries : kStreamPageEntries);
   request.set_page_bytes(
-      static_cast<uint32_t>(std::clamp(reading->page_bytes, kPageBytes, bytes_max)));
+      static_cast<uint32_t>(std::clamp(reading->page_bytes, kStreamPageBytes, bytes_max)));
   const MonotonicTime asked = parts_.clock->Now();
   CO_ASSIGN(ReadPageResponse page, Await<ReadPageResponse>([&](auto done) {
-              parts_.pages->Ask(source->node, request, After(kAnswerTimeout + 2 * wanted),
+              parts_.pages->Ask(source->node, request, After(kStreamAnswerTimeout + 2 * wanted),
                                 std::move(done));
             }));
   if (!page.served()) {
@@ -318,7 +319,7 @@ Coroutine<> OwnerStream::Store(const Transfer* transfer, Source* source, ReadPag
     std::string next_key = command.merges().merges().rbegin()->key() + '\0';
     const auto written = co_await Await<WriteAnswer>([&](auto done) {
       parts_.host->Write(GroupOfOwner(transfer->self), std::move(command),
-                         {.deadline = After(kAnswerTimeout)}, std::move(done));
+                         {.deadline = After(kStreamAnswerTimeout)}, std::move(done));
     });
     if (!written.ok() || written->result.fenced()) {
       co_return absl::AbortedError("the new owner did not store the records");

@@ -157,7 +157,8 @@ std::set<NodeId> PolicyChanger::Waiting(const ClusterView& view,
 }
 
 void PolicyChanger::Advance(const ClusterView& view, const kv::v1::Keyspace& keyspace) {
-  if (proposing_ || !parts_.meta->IsLedHere() || !Waiting(view, keyspace).empty()) {
+  if (proposing_ || !parts_.meta->IsLedHere() || !parts_.view->CheckUpgraded(view).ok() ||
+      !Waiting(view, keyspace).empty()) {
     return;
   }
   proposing_ = true;

@@ -13,7 +13,7 @@
 namespace quorate {
 namespace {
 
-constexpr Duration kTick = std::chrono::milliseconds(500);
+constexpr Duration kRepairTick = std::chrono::milliseconds(500);
 
 uint64_t AppliedBy(uint64_t owner, const std::map<uint64_t, uint64_t>& applied) {
   const auto found = applied.find(GroupOfOwner(ReplicaId(owner)).value());
@@ -39,7 +39,7 @@ RepairScheduler::RepairScheduler(Parts parts, const RepairOptions& options)
            .help = "Approximate bytes that anti-entropy repair sent and received."})) {}
 
 void RepairScheduler::Start() {
-  ticker_.Start(parts_.tools.context->control, clock_, kTick, [this] { Tick(); });
+  ticker_.Start(parts_.tools.context->control, clock_, kRepairTick, [this] { Tick(); });
 }
 
 void RepairScheduler::Tick() {

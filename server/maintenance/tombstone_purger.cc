@@ -16,7 +16,7 @@ namespace {
 
 constexpr uint64_t kPurgePageEntries = 1024;
 constexpr size_t kPurgePageBytes = size_t{1} << 20;
-constexpr Duration kPageTimeout = std::chrono::seconds(5);
+constexpr Duration kPurgePageTimeout = std::chrono::seconds(5);
 // Between two pages, so that others get their turn.
 constexpr Duration kPagePause = std::chrono::milliseconds(2);
 // A node's purge request expires after this many polls.
@@ -202,7 +202,7 @@ Coroutine<> TombstonePurger::Purge(Pass* pass) {
   while (true) {
     CO_ASSIGN(const PageAnswer page, Await<PageAnswer>([&](auto done) {
                 parts_.host->ReadPage(GroupOfOwner(pass->owner), query,
-                                      {.deadline = parts_.clock->Now() + kPageTimeout},
+                                      {.deadline = parts_.clock->Now() + kPurgePageTimeout},
                                       std::move(done));
               }));
     internal::v1::Command command = SelectPurgeable(page, pass);
@@ -221,7 +221,7 @@ Coroutine<> TombstonePurger::Purge(Pass* pass) {
 Coroutine<WriteAnswer> TombstonePurger::Write(ReplicaId owner, internal::v1::Command command) {
   co_return co_await Await<WriteAnswer>([&](auto done) {
     parts_.host->Write(GroupOfOwner(owner), std::move(command),
-                       {.deadline = parts_.clock->Now() + kPageTimeout}, std::move(done));
+                       {.deadline = parts_.clock->Now() + kPurgePageTimeout}, std::move(done));
   });
 }
 

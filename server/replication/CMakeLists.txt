@@ -1,7 +1,6 @@
 quorate_library(quorate_replication
   SOURCES
     change_feed.cc
-    feature_level.cc
     group_directory.cc
     host_metrics.cc
     orphaned_replicas.cc

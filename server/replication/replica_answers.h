@@ -96,7 +96,7 @@ struct PageAnswer {
   // If `more` is set, the last key scanned. Empty means the last entry's key.
   std::string through{};
   // The page reflects the log of `group` in `era` at least up to this index. It is zero if the page
-  // spans partitions, or comes from an older node that does not report it.
+  // spans partitions.
   uint64_t applied_index = 0;
   GroupId group{};
   uint32_t era = 0;

@@ -16,9 +16,9 @@
 #include "internal/v1/command.pb.h"
 #include "internal/v1/peer.pb.h"
 #include "kv/v1/key_value.pb.h"
+#include "proto/feature_level.h"
 #include "server/replication/chunk_sizes.h"
 #include "server/replication/cluster_applier.h"
-#include "server/replication/feature_level.h"
 #include "server/replication/impaired_nodes.h"
 #include "server/replication/quiet_group.h"
 #include "server/replication/replica_answers.h"
@@ -113,7 +113,7 @@ class ReplicaHost {
     // (OnRemembered). Only a mutation test turns this off: a node with a rolled-back disk could
     // then contradict its earlier votes and acknowledgements.
     bool held_at_start = true;
-    // The level that this node can apply. Tests lower it to imitate an older build.
+    // The level that this node announces. Tests lower it to imitate an older build.
     uint32_t feature_level = kFeatureLevelKnown;
     // At start-up, stored replicas with a lower id are deleted unless a spec mentions them. The
     // cluster state behind the first specs must know all such ids. Pass zero if it may be outdated.
@@ -140,8 +140,8 @@ class ReplicaHost {
   // If a new incarnation replaces a damaged one that is still a member, the old log is deleted now,
   // but the old data only when no spec mentions it any more.
   virtual void SetReplicas(std::vector<ReplicaSpec> specs) = 0;
-  // Sets the level that all nodes support; it starts at this node's own. Commands that need a
-  // higher one fail with NOT_AVAILABLE_YET, except on quorum owners.
+  // Sets the level that all nodes support; it starts at this node's own. Below the level that this
+  // node requires, only the meta group takes commands, and the others fail with NO_LEADER.
   virtual void SetFeatureLevel(uint32_t level) = 0;
   // Makes leaders leave these nodes, and refuse values that too few replicas have room for.
   virtual void SetImpaired(ImpairedNodes nodes) = 0;

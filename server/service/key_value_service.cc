@@ -8,11 +8,9 @@
 #include "fmt/format.h"
 #include "internal/v1/caller.pb.h"
 #include "proto/error_detail.h"
-#include "server/cluster/state/cluster_state.h"
 #include "server/cluster/state/keyspace_policy.h"
 #include "server/cluster/state/replica_specs.h"
 #include "server/entry/admission.h"
-#include "server/replication/feature_level.h"
 #include "server/service/batch_result.h"
 #include "server/service/key_operation.h"
 #include "server/service/known_fields.h"
@@ -413,11 +411,6 @@ absl::StatusOr<ScanPlan> NodeKeyValueService::PlanScan(const Admitted& admitted,
   plan.page_bytes = request.page_bytes() == 0 ? kPageBytesDefault : request.page_bytes();
   plan.keys_only = request.keys_only();
   plan.order.reverse = request.reverse();
-  if (const uint32_t level = request.reverse() ? FeatureLevelIn(plan.view->state()) : kReverseFrom;
-      level < kReverseFrom) {
-    return NotAvailableYet(
-        "reverse", fmt::format("feature level {} (the cluster has {})", kReverseFrom, level));
-  }
   if (!request.page_token().empty()) {
     ASSIGN_OR_RETURN(auto last_key, DecodeScanToken(bounds_hash, request.page_token()));
     plan.order.ResumeAfterKey(last_key, &plan);

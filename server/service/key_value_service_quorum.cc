@@ -7,10 +7,8 @@
 #include "fmt/format.h"
 #include "proto/condition.h"
 #include "proto/error_detail.h"
-#include "server/cluster/state/cluster_state.h"
 #include "server/cluster/state/keyspace_policy.h"
 #include "server/quorum/quorum_view.h"
-#include "server/replication/feature_level.h"
 #include "server/service/batch_plan.h"
 #include "server/service/batch_result.h"
 #include "server/service/key_value_service.h"
@@ -46,15 +44,6 @@ absl::Status CheckLinearizableRead(const kv::v1::RequestHeader& header,
                       fmt::format("{} is not atomic, so its reads are not linearizable; leave the "
                                   "mode out, or use a keyspace with atomic or raft",
                                   header.keyspace()));
-}
-
-// An owner of an older version would keep the value for ever. In raft keyspaces the log sees to it.
-absl::Status CheckAllKnowTtl(const ClusterView& view, uint64_t ttl_ms) {
-  return ttl_ms == 0 || FeatureLevelIn(view.state()) >= kExpiryFrom
-             ? absl::OkStatus()
-             : MakeError(kv::v1::REASON_NOT_AVAILABLE_YET, kv::v1::OUTCOME_NOT_DONE,
-                         "a ttl cannot be set while a node of the cluster runs an earlier version; "
-                         "upgrade all nodes");
 }
 
 }  // namespace
@@ -179,10 +168,8 @@ void NodeKeyValueService::WriteByQuorum(const Admitted& admitted, const Request&
     return;
   }
   auto value = QuorumValueOf(admitted.keyspace->keyspace_id(), request);
-  absl::Status status =
-      value.ok() ? CheckAllKnowTtl(*admitted.view, value->ttl_ms.value_or(0)) : value.status();
-  if (!status.ok()) {
-    reply(std::move(status));
+  if (!value.ok()) {
+    reply(value.status());
     return;
   }
   context_->coordinator->Write(
@@ -216,11 +203,6 @@ void NodeKeyValueService::BatchByQuorum(const Admitted& admitted,
                          .deadline = admitted.deadline};
   // All of them before the first one begins: a request that is wrong has no effect.
   for (const kv::v1::BatchOperation& operation : request.operations()) {
-    if (absl::Status status = CheckAllKnowTtl(*admitted.view, operation.put().ttl_ms());
-        !status.ok()) {
-      reply(std::move(status));
-      return;
-    }
     const auto placement =
         RouteKey(*admitted.view, *admitted.keyspace, request.header(), KeyOf(operation));
     const bool is_blind = operation.has_delete_() && operation.delete_().context().empty();

@@ -23,7 +23,7 @@ namespace quorate {
                                                    const PageAnswer& page);
 
 // Records the Raft applied index of a ReadAnswer, WriteAnswer or PageAnswer. An answer has no index
-// if it spans partitions or comes from a node of an older version.
+// if it spans partitions.
 template <class Answer>
 void SetPosition(const Answer& answer, kv::v1::ConsistencyReceipt* receipt) {
   if (answer.applied_index == 0) {

@@ -47,7 +47,7 @@ absl::Status RequireLevel(const ClusterView& view, const kv::v1::RequestHeader& 
     return absl::OkStatus();
   }
   const uint64_t needed = header.fence() - kLevelMark;
-  const uint32_t level = FeatureLevelIn(view.state());
+  const uint32_t level = view.feature_level();
   return needed <= level
              ? absl::OkStatus()
              : NotAvailableYet("header.fence",

@@ -6,7 +6,7 @@
 #include "common/testing/manual_loops.h"
 #include "gtest/gtest.h"
 #include "proto/error_detail.h"
-#include "server/replication/feature_level.h"
+#include "proto/feature_level.h"
 #include "server/service/key_value_service.h"
 #include "server/service/test_service_context.h"
 #include "server/service/transaction_plan.h"

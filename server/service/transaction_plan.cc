@@ -10,9 +10,7 @@
 #include "fmt/format.h"
 #include "proto/error_detail.h"
 #include "proto/key_value_methods.h"
-#include "server/cluster/state/cluster_state.h"
 #include "server/cluster/state/keyspace_policy.h"
-#include "server/replication/feature_level.h"
 #include "server/service/batch_plan.h"
 #include "server/service/batch_result.h"
 #include "server/service/key_operation.h"
@@ -83,10 +81,6 @@ TransactionPlan::Part& PartOf(const kv::v1::Keyspace& keyspace, std::string_view
 absl::StatusOr<TransactionPlan> PlanTransaction(const ClusterView& view,
                                                 const kv::v1::TransactRequest& request) {
   ASSIGN_OR_RETURN(auto batch, CheckedAsBatch(request));
-  if (const uint32_t level = FeatureLevelIn(view.state()); level < kTransactionsFrom) {
-    return NotAvailableYet("operations", fmt::format("feature level {} (the cluster has {})",
-                                                     kTransactionsFrom, level));
-  }
   TransactionPlan plan;
   std::map<std::pair<GroupId, std::string_view>, int> written;
   for (int i = 0; i < request.operations_size(); ++i) {

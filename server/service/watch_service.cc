@@ -5,7 +5,6 @@
 #include "common/status_macros.h"
 #include "fmt/format.h"
 #include "proto/error_detail.h"
-#include "server/cluster/state/cluster_state.h"
 #include "server/cluster/state/keyspace_policy.h"
 #include "server/service/known_fields.h"
 #include "server/service/routing.h"
@@ -45,11 +44,7 @@ class NodeWatchStream final : public WatchStream {
   const absl::StatusOr<uint64_t> watch_;
 };
 
-absl::Status RequireWatches(const ClusterView& view, const kv::v1::Keyspace& keyspace) {
-  if (const uint32_t level = FeatureLevelIn(view.state()); level < kWatchesFrom) {
-    return NotAvailableYet(
-        "watch", fmt::format("feature level {} (the cluster has {})", kWatchesFrom, level));
-  }
+absl::Status RequireWatches(const kv::v1::Keyspace& keyspace) {
   if (IsQuorum(keyspace)) {
     return MakeError(kv::v1::REASON_NEEDS_RAFT, kv::v1::OUTCOME_NOT_DONE,
                      fmt::format("watches need replication = raft: the owners of {} have no common "
@@ -81,7 +76,7 @@ absl::StatusOr<uint64_t> NodeWatchService::Open(const kv::v1::WatchRequest& requ
   if (!keyspace.ok()) {
     return context_->UnlessStale(keyspace.status(), view);
   }
-  RETURN_IF_ERROR(RequireWatches(view, **keyspace));
+  RETURN_IF_ERROR(RequireWatches(**keyspace));
   if (events_ == Events::kMessages) {
     return watches_->Open(PlanMessages(**keyspace));
   }

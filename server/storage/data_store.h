@@ -134,7 +134,7 @@ struct ChecksumProgress {
 };
 
 // An estimate of a replica's size, from reading some of its records.
-struct ReplicaSample {
+struct SampledSize {
   // The whole replica's number of keys, and the bytes of its keys and values.
   uint64_t keys = 0;
   uint64_t bytes = 0;
@@ -266,8 +266,8 @@ class DataStore {
   [[nodiscard]] uint64_t ApproximateBytes(ReplicaId replica) const;
   [[nodiscard]] uint64_t ApproximateChangeBytes(ReplicaId replica) const;  // of its kept changes
   // Reads as much as `bounds` allows, so do not call it on a loop that serves requests.
-  [[nodiscard]] absl::StatusOr<ReplicaSample> Sample(ReplicaId replica,
-                                                     const SampleBounds& bounds) const;
+  [[nodiscard]] absl::StatusOr<SampledSize> Sample(ReplicaId replica,
+                                                   const SampleBounds& bounds) const;
   // TakeRemovals returns how many values each replica has deleted since the last call, or
   // kAllRemoved for a replica that was destroyed, or replaced by a snapshot.
   static constexpr uint64_t kAllRemoved = uint64_t{1} << 48;

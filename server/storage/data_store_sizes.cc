@@ -29,9 +29,9 @@ double BytesWithRecordsOf(uint64_t record_bytes, rocksdb::DB* db, const std::str
 }
 
 // From the first key of the range on, or from the last one back.
-absl::StatusOr<ReplicaSample> SampleOfRange(rocksdb::DB* db, const std::string& begin,
-                                            const std::string& end, const SampleBounds& bounds,
-                                            bool backwards) {
+absl::StatusOr<SampledSize> SampleOfRange(rocksdb::DB* db, const std::string& begin,
+                                          const std::string& end, const SampleBounds& bounds,
+                                          bool backwards) {
   const rocksdb::Slice lower = begin;
   const rocksdb::Slice upper = end;
   rocksdb::ReadOptions options;
@@ -41,7 +41,7 @@ absl::StatusOr<ReplicaSample> SampleOfRange(rocksdb::DB* db, const std::string& 
   options.iterate_lower_bound = &lower;
   options.iterate_upper_bound = &upper;
   const std::unique_ptr<rocksdb::Iterator> it(db->NewIterator(options));
-  ReplicaSample sample;
+  SampledSize sample;
   uint64_t bytes_read = 0;
   uint64_t records_read = 0;
   for (backwards ? it->SeekToLast() : it->Seek(begin);
@@ -76,9 +76,9 @@ absl::StatusOr<ReplicaSample> SampleOfRange(rocksdb::DB* db, const std::string& 
   return sample;
 }
 
-absl::StatusOr<ReplicaSample> SampleFromEitherEnd(rocksdb::DB* db, const std::string& begin,
-                                                  const std::string& end,
-                                                  const SampleBounds& bounds) {
+absl::StatusOr<SampledSize> SampleFromEitherEnd(rocksdb::DB* db, const std::string& begin,
+                                                const std::string& end,
+                                                const SampleBounds& bounds) {
   auto first = SampleOfRange(db, begin, end, bounds, /*backwards=*/false);
   if (!first.ok() || first->exact || first->keys >= kSampledKeysMin) {
     return first;
@@ -90,15 +90,13 @@ absl::StatusOr<ReplicaSample> SampleFromEitherEnd(rocksdb::DB* db, const std::st
 
 }  // namespace
 
-absl::StatusOr<ReplicaSample> DataStore::Sample(ReplicaId replica,
-                                                const SampleBounds& bounds) const {
+absl::StatusOr<SampledSize> DataStore::Sample(ReplicaId replica, const SampleBounds& bounds) const {
   return SampleFromEitherEnd(db_.get(), DataKey(replica, ""),
                              RecordKindEnd(replica, RecordKind::kData), bounds);
 }
 
-absl::StatusOr<ReplicaSample> SampleKeysBeginningWith(char first, const DataStore& data,
-                                                      ReplicaId replica,
-                                                      const SampleBounds& bounds) {
+absl::StatusOr<SampledSize> SampleKeysBeginningWith(char first, const DataStore& data,
+                                                    ReplicaId replica, const SampleBounds& bounds) {
   const auto next = static_cast<char>(first + 1);
   return SampleFromEitherEnd(data.rocks(), DataKey(replica, {&first, 1}),
                              DataKey(replica, {&next, 1}), bounds);

@@ -6,10 +6,9 @@
 namespace quorate {
 
 // Like DataStore::Sample, for the keys that begin with an ASCII letter `first`.
-[[nodiscard]] absl::StatusOr<ReplicaSample> SampleKeysBeginningWith(char first,
-                                                                    const DataStore& data,
-                                                                    ReplicaId replica,
-                                                                    const SampleBounds& bounds);
+[[nodiscard]] absl::StatusOr<SampledSize> SampleKeysBeginningWith(char first, const DataStore& data,
+                                                                  ReplicaId replica,
+                                                                  const SampleBounds& bounds);
 
 }  // namespace quorate
 

@@ -164,7 +164,7 @@ TEST_F(SpaceReclaimerTest, KeptChangesAreNoGarbage) {
 TEST_F(SpaceReclaimerTest, ASampleFindsWhatIsLeftOfAQueue) {
   Fill(kEmptied);
   Delete(kValues - 100);
-  const ReplicaSample left = data_->Sample(kEmptied, {.deleted_max = 1000}).value();
+  const SampledSize left = data_->Sample(kEmptied, {.deleted_max = 1000}).value();
   EXPECT_FALSE(left.exact);
   EXPECT_NEAR(static_cast<double>(left.keys), 100, 1);
 }
@@ -237,10 +237,10 @@ TEST_F(SpaceReclaimerTest, ASampleIsNotMisledBySmallRecordsInMemory) {
 TEST_F(SpaceReclaimerTest, ASampleCountsASmallReplicaAndEstimatesALargeOne) {
   Fill(kKept);
   ASSERT_TRUE(data_->Flush().ok());
-  const ReplicaSample all = data_->Sample(kKept, {}).value();
+  const SampledSize all = data_->Sample(kKept, {}).value();
   EXPECT_TRUE(all.exact);
   EXPECT_EQ(all.bytes, kValues * (5 + kValueBytes));
-  const ReplicaSample part = data_->Sample(kKept, {.bytes_max = 1 << 20}).value();
+  const SampledSize part = data_->Sample(kKept, {.bytes_max = 1 << 20}).value();
   EXPECT_FALSE(part.exact);
   EXPECT_NEAR(static_cast<double>(part.keys), kValues, kValues * 0.05);
 }

@@ -8,7 +8,6 @@
 #include "raft/check.h"
 #include "server/cluster/state/cluster_state.h"
 #include "server/replication/applying/replica_state.h"
-#include "server/replication/feature_level.h"
 #include "server/storage/data_store.h"
 #include "tests/fuzz/fuzz_input.h"
 
@@ -51,8 +50,7 @@ const DataStore& EmptyStore() {
 class Replica {
  public:
   explicit Replica(GroupId group)
-      : state_(SpecOf(group), {}, DeduplicationTable({.rows_max = 2, .bytes_max = 1000}, {}),
-               kFeatureLevelKnown) {}
+      : state_(SpecOf(group), {}, DeduplicationTable({.rows_max = 2, .bytes_max = 1000}, {})) {}
 
   // True: applied, whatever the answer.
   bool Apply(const std::string& payload) {

@@ -146,11 +146,7 @@ void LoadGauge::PublishImpaired(const ClusterView& view) {
 }
 
 void LoadGauge::OnHeartbeat(const internal::v1::Envelope& envelope) {
-  if (envelope.heartbeat().has_load()) {
-    peers_[NodeId(envelope.from_node())] = envelope.heartbeat().load();
-  } else {
-    peers_.erase(NodeId(envelope.from_node()));
-  }
+  peers_[NodeId(envelope.from_node())] = envelope.heartbeat().load();
 }
 
 LoadGauge::Description LoadGauge::Describe() const {

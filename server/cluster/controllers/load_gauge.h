@@ -55,7 +55,7 @@ class LoadGauge {
   Gauge& disk_metric_;
   MetricFamily<Gauge>& overloaded_metric_;
   internal::v1::LoadReport own_;
-  std::map<NodeId, internal::v1::LoadReport> peers_;  // without those of older versions
+  std::map<NodeId, internal::v1::LoadReport> peers_;
   SlowNode slow_;
   std::atomic<bool> probing_ = false;
   ImpairedNodes impaired_;

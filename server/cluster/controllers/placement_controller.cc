@@ -67,8 +67,8 @@ void PlacementController::FinishMove(const internal::v1::MembershipSettled& sett
     return;  // the sender retries until it reaches the leader
   }
   const auto placement = PlacementOf(view->state(), settled.group_id());
-  if (!placement || placement->coming_size() == 0 || finishing_.size() >= kFinishingMax ||
-      !finishing_.insert(settled.group_id()).second) {
+  if (!placement || placement->coming_size() == 0 || !parts_.view->CheckUpgraded(*view).ok() ||
+      finishing_.size() >= kFinishingMax || !finishing_.insert(settled.group_id()).second) {
     return;
   }
   if (const auto report = LatestReport(); report != nullptr) {
@@ -291,6 +291,9 @@ void PlacementController::RunPass(std::shared_ptr<const ClusterView> view,
   last_pass_.disks_are_tight = plan.disks_are_tight;
   ++last_pass_.number;
   passes_.Add(1);
+  if (!parts_.view->CheckUpgraded(*last_pass_.view).ok()) {
+    plan.steps.clear();  // they would be refused
+  }
   nothing_to_do_ = plan.steps.empty();
   for (internal::v1::ClusterCommand& step : plan.steps) {
     ++steps_pending_;

@@ -124,7 +124,7 @@ TEST_F(StewardDisksTest, TheGaugeTellsOfTheVolumeAndOfAFailedStore) {
   EXPECT_TRUE(liveness_->DiskOf(NodeId(1)).failed);
   heartbeat.mutable_heartbeat()->clear_disk();
   gauge_->OnHeartbeat(heartbeat);
-  EXPECT_EQ(liveness_->DiskOf(NodeId(1)), ReportedDisk()) << "started again, with an older version";
+  EXPECT_EQ(liveness_->DiskOf(NodeId(1)), ReportedDisk()) << "started again, and not measured yet";
 }
 
 TEST_F(StewardDisksTest, ANewLeaderAwaitsNoSizesFromAFailedStore) {

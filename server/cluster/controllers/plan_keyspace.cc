@@ -11,12 +11,10 @@
 #include "proto/error_detail.h"
 #include "server/cluster/planning/disk_capacities.h"
 #include "server/cluster/planning/placed_keyspaces.h"
-#include "server/cluster/state/cluster_state.h"
 #include "server/cluster/state/cluster_state_hidden.h"
 #include "server/cluster/state/cluster_state_regions.h"
 #include "server/cluster/state/keyspace_policy.h"
 #include "server/placement/planner.h"
-#include "server/replication/feature_level.h"
 #include "server/runtime/log.h"
 
 namespace quorate {
@@ -165,7 +163,7 @@ absl::StatusOr<std::optional<internal::v1::ClusterCommand>> PlanCreation(
   const bool any_was_dropped =
       state.next_keyspace_id() > static_cast<uint64_t>(state.keyspaces_size()) + 1 ||
       std::ranges::any_of(state.keyspaces(), IsHidden);
-  if (any_was_dropped && FeatureLevelIn(state) >= kPolicyEpochsFrom) {
+  if (any_was_dropped) {
     planned.set_first_policy_epoch(state.epoch() + 1);  // no policy epoch outgrows the state's
   }
   internal::v1::ClusterCommand command;

@@ -34,6 +34,7 @@ void ClusterStateGossip::SendHeartbeats(const ClusterView* view, std::set<std::s
   parts_.liveness->ForgetDistancesOfSilentPeers();
   internal::v1::Envelope envelope;
   internal::v1::NodeHeartbeat* heartbeat = envelope.mutable_heartbeat();
+  heartbeat->set_feature_level(parts_.own->feature_level());
   heartbeat->set_epoch(EpochOf(view));
   heartbeat->set_ready(parts_.readiness->Get().ready());
   heartbeat->set_meta_leader(parts_.meta->leader().value());

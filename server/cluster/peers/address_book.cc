@@ -5,12 +5,14 @@
 
 #include "fmt/format.h"
 #include "server/cluster/state/cluster_state.h"
+#include "server/cluster/state/upgrade_rule.h"
 
 namespace quorate {
 
 void AddressBook::StartNewBoot(Entry& entry, uint64_t boot) {
   entry.boot = boot;
   entry.nonce = 0;
+  entry.is_too_old = false;
   entry.earlier_batch = std::max(entry.earlier_batch, std::exchange(entry.batch, 0));
 }
 
@@ -63,7 +65,8 @@ absl::Status AddressBook::Admit(const Sender& sender) {
   if (!sender.address.empty()) {
     entry.announced_address = sender.address;
   }
-  return absl::OkStatus();
+  entry.is_too_old |= sender.is_too_old;
+  return entry.is_too_old ? absl::FailedPreconditionError(OlderPeerRefusal()) : absl::OkStatus();
 }
 
 uint64_t AddressBook::EarlierBatch(NodeId node_id, uint64_t boot, uint64_t nonce) const {
@@ -81,6 +84,12 @@ uint64_t AddressBook::BootNonceOf(NodeId node_id) const {
   const MutexLock lock(&mutex_);
   const auto found = entries_.find(node_id);
   return found == entries_.end() ? 0 : found->second.nonce;
+}
+
+bool AddressBook::IsTooOld(NodeId node_id) const {
+  const MutexLock lock(&mutex_);
+  const auto found = entries_.find(node_id);
+  return found != entries_.end() && found->second.is_too_old;
 }
 
 std::string AddressBook::Resolve(NodeId node_id) const {

@@ -31,6 +31,7 @@ class AddressBook {
     uint64_t nonce = 0;
     std::string address;
     uint64_t durable_batch = 0;  // the sender's last durable log batch
+    bool is_too_old = false;     // the envelope shows a release that must be refused
   };
 
   explicit AddressBook(std::map<NodeId, std::string> overrides)
@@ -38,13 +39,15 @@ class AddressBook {
 
   void SetState(const internal::v1::ClusterState& state);
   // Accepts the sender and learns its address if it is the node's latest known boot. On error, the
-  // caller must drop the envelope.
+  // caller must drop the envelope. A boot that was once too old fails with FAILED_PRECONDITION.
   absl::Status Admit(const Sender& sender);
   // Returns the highest durable batch that this process has seen from the node's earlier boots, or
   // 0. If `boot` and `nonce` are not the latest known, the latest boot counts too.
   [[nodiscard]] uint64_t EarlierBatch(NodeId node_id, uint64_t boot, uint64_t nonce) const;
   // Returns the nonce of the node's latest known boot, or 0 if that boot has sent nothing.
   [[nodiscard]] uint64_t BootNonceOf(NodeId node_id) const;
+  // Returns whether the node's latest known boot has shown a release that must be refused.
+  [[nodiscard]] bool IsTooOld(NodeId node_id) const;
   // Returns an empty string if the address is unknown.
   [[nodiscard]] std::string Resolve(NodeId node_id) const;
 
@@ -60,7 +63,8 @@ class AddressBook {
     std::string state_address;
     std::string announced_address;  // as sent during `boot`; empty until then
     uint64_t boot = 0;
-    uint64_t nonce = 0;  // 0 until an envelope of `boot` arrives
+    uint64_t nonce = 0;       // 0 until an envelope of `boot` arrives
+    bool is_too_old = false;  // as shown during `boot`
     // The highest durable batch seen from `boot`, and from earlier boots.
     uint64_t batch = 0;
     uint64_t earlier_batch = 0;

@@ -28,6 +28,7 @@ class Liveness {
     uint64_t epoch = 0;
     bool ready = false;
     uint64_t access_epoch = 0;
+    bool is_too_old = false;  // all its other messages are refused
   };
 
   Liveness(const Clock* clock, Duration dead_after) : clock_(clock), dead_after_(dead_after) {}
@@ -37,6 +38,11 @@ class Liveness {
     const MutexLock lock(&mutex_);
     peers_[node_id] = {
         .last_heard = clock_->Now(), .epoch = epoch, .ready = ready, .access_epoch = access_epoch};
+  }
+  // Records the heartbeat of a release that this node refuses.
+  void HeardTooOld(NodeId node_id) {
+    const MutexLock lock(&mutex_);
+    peers_[node_id] = {.last_heard = clock_->Now(), .is_too_old = true};
   }
   // Registers a peer and starts its grace period. Later calls have no effect.
   void Knows(NodeId node_id) {

@@ -8,6 +8,7 @@
 
 #include "fmt/format.h"
 #include "google/protobuf/unknown_field_set.h"
+#include "proto/feature_level.h"
 #include "server/cluster/peers/envelope_checksum.h"
 #include "server/cluster/state/cluster_state.h"
 #include "server/replication/replica_host.h"
@@ -33,6 +34,17 @@ bool IsAboutJoining(const Envelope& envelope) {
     default:
       return false;
   }
+}
+
+// Only a heartbeat shows its sender's release. The few messages that may come before the first one
+// do no harm, because a cluster with such a node serves nothing (state/upgrade_rule.h).
+bool ShowsOlderRelease(const Envelope& envelope, uint32_t own_level) {
+  const internal::v1::NodeHeartbeat& heartbeat = envelope.heartbeat();
+  uint32_t level = heartbeat.feature_level();
+  if (level == 0 && heartbeat.has_load()) {
+    level = kFeatureLevelOldest;
+  }
+  return envelope.has_heartbeat() && level < LevelRequiredBy(own_level);
 }
 
 // A successor that is told to campaign must have received the last entries first.
@@ -350,23 +362,28 @@ bool PeerMessenger::Admit(Envelope& envelope) {
   if (envelope.from_node() == 0 || NodeId(envelope.from_node()) == own.node_id) {
     return Drop(envelope, fmt::format("its sender says it is node {}", envelope.from_node()));
   }
-  const absl::Status admitted = addresses_->Admit({.node_id = NodeId(envelope.from_node()),
-                                                   .disk_id = envelope.disk_id(),
-                                                   .boot = envelope.boot(),
-                                                   .nonce = envelope.nonce(),
-                                                   .address = envelope.from_address(),
-                                                   .durable_batch = envelope.durable_batch()});
+  const absl::Status admitted =
+      addresses_->Admit({.node_id = NodeId(envelope.from_node()),
+                         .disk_id = envelope.disk_id(),
+                         .boot = envelope.boot(),
+                         .nonce = envelope.nonce(),
+                         .address = envelope.from_address(),
+                         .durable_batch = envelope.durable_batch(),
+                         .is_too_old = ShowsOlderRelease(envelope, own.feature_level)});
   if (admitted.ok()) {
     return true;
   }
+  envelope.clear_raft();
   // A rolled-back node is ignored, but must learn of its rollback: a peer that remembers nothing
   // about it would accept its messages.
-  if (absl::IsAborted(admitted) &&
-      envelope.control_case() == internal::v1::Envelope::kStartRequest) {
-    envelope.clear_raft();
+  if (absl::IsAborted(admitted) && envelope.has_start_request()) {
     return true;
   }
-  return Drop(envelope, std::string(admitted.message()));
+  Drop(envelope, std::string(admitted.message()));
+  // A node that is too old learns why from the refusal of its announcement. Its heartbeats show
+  // that it still runs.
+  return absl::IsFailedPrecondition(admitted) &&
+         (envelope.has_join_request() || envelope.has_heartbeat());
 }
 
 bool PeerMessenger::AdmitNonMember(Envelope& envelope, const PeerSelf& own) {

@@ -30,6 +30,7 @@ struct PeerSelf {
   std::string disk_id;
   uint64_t boot = 0;
   uint64_t nonce = 0;
+  uint32_t feature_level = 0;  // in heartbeats only
 };
 
 // Handles envelopes of one kind. It is called on the network thread and must not block.
@@ -43,8 +44,8 @@ class EnvelopeReceiver {
 // type. Owned by the node; outlives its loops. Thread-safe.
 //
 // It drops envelopes that are corrupt, are addressed to another node, or come from an earlier boot,
-// a copy of the sender, or another cluster. Probes and join messages do cross clusters, so that
-// both sides learn of the mismatch. Each reason is logged once per sender.
+// a copy of the sender, a release that is too old, or another cluster. Probes and join messages do
+// cross clusters, so that both sides learn of the mismatch. Each reason is logged once per sender.
 //
 // An envelope for a peer behind a cut link goes through one other node, which does not read it.
 class PeerMessenger : public ReplicaTransport {

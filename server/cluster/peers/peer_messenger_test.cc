@@ -8,6 +8,7 @@
 #include "common/testing/manual_loops.h"
 #include "google/protobuf/stubs/logging.h"
 #include "gtest/gtest.h"
+#include "proto/feature_level.h"
 #include "server/cluster/peers/envelope_checksum.h"
 #include "server/cluster/state/cluster_state.h"
 #include "server/runtime/log.h"
@@ -183,6 +184,36 @@ TEST_F(PeerMessengerTest, AnotherClustersEnvelopesAreDropped) {
   Receive(envelope);
   EXPECT_EQ(control_, 1);
   EXPECT_EQ(raft_, 0u);
+}
+
+TEST_F(PeerMessengerTest, APeerOfAnOlderReleaseIsRefusedUntilItStartsAgain) {
+  PeerSelf self = messenger_.self();
+  self.feature_level = kFeatureLevelKnown;
+  messenger_.SetSelf(self);
+  Envelope vote = FromPeer();
+  vote.add_raft()->set_group_id(3);
+  Envelope heartbeat = FromPeer();
+  heartbeat.mutable_heartbeat()->set_epoch(7);  // as 0.3.0 sends it
+  Receive(heartbeat);
+  Receive(vote);
+  Envelope pull = vote;
+  pull.mutable_pull_request();
+  Receive(pull);
+  EXPECT_EQ(control_, 1) << "only the heartbeat, which shows that it runs";
+  EXPECT_EQ(raft_, 0u);
+  Envelope join = vote;
+  join.mutable_join_request();
+  Receive(join);
+  EXPECT_EQ(control_, 2) << "the answer tells it why";
+  EXPECT_EQ(raft_, 0u);
+
+  heartbeat.mutable_heartbeat()->mutable_load();  // as 0.4.0 sends it
+  for (Envelope* envelope : {&heartbeat, &vote}) {
+    envelope->set_boot(2);
+    Receive(*envelope);
+  }
+  EXPECT_EQ(control_, 3);
+  EXPECT_EQ(raft_, 1u);
 }
 
 TEST_F(PeerMessengerTest, EnvelopesForOthersAndOfEarlierLivesAreDropped) {

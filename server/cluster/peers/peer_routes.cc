@@ -142,7 +142,7 @@ size_t PeerRoutes::PaddingFor(NodeId self, NodeId peer) const {
   }
   const MonotonicTime now = clock_->Now();
   const MutexLock lock(&mutex_);
-  // A node that is dead, or too old to name anybody, cannot be reached through another.
+  // A node that is dead, or hears nobody, cannot be reached through another.
   const auto found = peers_.find(peer);
   const bool is_missed = found != peers_.end() && IsRecent(found->second.reported, now) &&
                          !found->second.hears.empty() && !found->second.hears.contains(self);

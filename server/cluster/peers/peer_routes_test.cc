@@ -124,7 +124,7 @@ TEST_F(PeerRoutesTest, FewHeartbeatsFillAPacketUntilThePeerMissesThem) {
   Report(kPeer, {kThird});
   EXPECT_EQ(filled_of_64(9000), 64);
   Report(kPeer, {});
-  EXPECT_EQ(filled_of_64(9000), 1) << "an older version names nobody";
+  EXPECT_EQ(filled_of_64(9000), 1) << "it hears nobody, so no relay would help";
 }
 
 }  // namespace

@@ -40,7 +40,6 @@ std::optional<PeerStates::Peer> PeerStates::Classify(const Heard& heard,
     return std::nullopt;
   }
   Peer peer{.line = heard.mark ? heard.mark->line() : 0,
-            .reports_descent = heard.mark.has_value() || heard.epoch == 0,
             .led = heard.leads ? std::optional(heard.at) : std::nullopt};
   if (heard.epoch > view.epoch()) {
     peer.refusal = heard.refusal;

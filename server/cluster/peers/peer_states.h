@@ -29,8 +29,6 @@ class PeerStates {
   struct Peer {
     Relation relation = Relation::kOurs;
     uint64_t line = 0;
-    // True if the peer's version reports descent (state/lineage.h), or the peer has no state.
-    bool reports_descent = true;
     // The time of its last heartbeat, if that claimed to lead a working meta group.
     std::optional<MonotonicTime> led{};
     // Why this node rejected the peer's state, or OK.

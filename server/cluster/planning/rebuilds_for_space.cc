@@ -7,11 +7,9 @@
 
 #include "fmt/format.h"
 #include "server/cluster/planning/disk_capacities.h"
-#include "server/cluster/state/cluster_state.h"
 #include "server/cluster/state/cluster_state_moves.h"
 #include "server/cluster/state/keyspace_policy.h"
 #include "server/cluster/state/state_lookup.h"
-#include "server/replication/feature_level.h"
 
 namespace quorate {
 namespace {
@@ -104,7 +102,7 @@ std::vector<RebuildForSpace> RebuildsForSpace(const internal::v1::ClusterState& 
       }
     }
   }
-  if (best && room >= 0 && FeatureLevelIn(state) >= kDiscardsFrom) {
+  if (best && room >= 0) {
     return {best->second};
   }
   return lacking;

@@ -8,7 +8,6 @@
 #include "server/cluster/state/cluster_state_moves.h"
 #include "server/cluster/state/replica_specs.h"
 #include "server/cluster/state/state_lookup.h"
-#include "server/replication/feature_level.h"
 
 namespace quorate {
 namespace {
@@ -18,9 +17,6 @@ class RebuildsForSpaceTest : public ReconcilerTest {
  protected:
   RebuildsForSpaceTest() {
     Begin(/*nodes=*/3, /*partitions=*/2);
-    for (internal::v1::NodeRecord& record : *state_.mutable_nodes()) {
-      record.mutable_node()->set_feature_level(kDiscardsFrom);
-    }
     SetSizes(1, 40, 30);
     SetSizes(2, 40, 30);
     SetSizes(3, 40, 40);

@@ -3,7 +3,6 @@
 #include "server/cluster/planning/early_purge.h"
 #include "server/cluster/planning/reconciler_fixture.h"
 #include "server/cluster/state/keyspace_policy.h"
-#include "server/replication/feature_level.h"
 
 namespace quorate {
 namespace {
@@ -69,7 +68,6 @@ class RegionalReconcilerTest : public ReconcilerTest {
     resize.set_policy_epoch(state_.keyspaces(0).policy_epoch());
     *resize.mutable_regions()->mutable_regions()->mutable_regions() = CountsOf(regions);
     *resize.mutable_regions()->mutable_read_replicas()->mutable_regions() = CountsOf(readers);
-    EXPECT_EQ(FeatureLevelOf(command), kRegionsFrom);
     Apply(command);
   }
   absl::Status RestartEmptyOn(uint64_t node) {

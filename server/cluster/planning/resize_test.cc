@@ -103,23 +103,5 @@ TEST_F(ResizeTest, APartitionRestartsEmptyOnlyOnceAllItsNodesAreRemoved) {
   EXPECT_GT(spec.era, state_.keyspaces(0).era());
 }
 
-TEST_F(ResizeTest, NodesOfAnEarlierVersionGetNoneOfTheNewCommands) {
-  Begin(3, 1);
-  for (internal::v1::NodeRecord& record : *state_.mutable_nodes()) {
-    record.mutable_node()->set_feature_level(16);
-  }
-  std::vector<ClusterCommand> commands(6);
-  commands[5].mutable_recover_partition()->set_empty_on_node(1);
-  commands[0].mutable_change_settings();
-  commands[1].mutable_prefer_leader();
-  commands[2].mutable_unpin_partition();
-  commands[3].mutable_begin_move()->set_pin(true);
-  commands[4].mutable_cancel_move()->set_pin(true);
-  commands.push_back(Resize(1));
-  for (const ClusterCommand& command : commands) {
-    EXPECT_FALSE(CheckAllKnow(state_, command).ok()) << command.DebugString();
-  }
-}
-
 }  // namespace
 }  // namespace quorate

@@ -15,7 +15,7 @@ Envelope JoinClient::Request() const {
   Envelope envelope;
   // The nonce: an answer to an earlier start of this node is recognised.
   envelope.mutable_join_request()->set_rpc_id(parts_.own->identity().nonce);
-  *envelope.mutable_join_request()->mutable_node() = parts_.own->Announcement(cluster_level_);
+  *envelope.mutable_join_request()->mutable_node() = parts_.own->Announcement();
   return envelope;
 }
 
@@ -32,8 +32,7 @@ void JoinClient::Ask(const std::set<std::string>& addresses) {
 void JoinClient::Announce(const ClusterView& view, const std::set<std::string>& addresses) {
   redirected_ = false;
   const internal::v1::NodeRecord* known = view.node(parts_.own->id());
-  cluster_level_ = FeatureLevelIn(view.state());
-  const internal::v1::NodeRecord own = parts_.own->Announcement(cluster_level_);
+  const internal::v1::NodeRecord own = parts_.own->Announcement();
   const bool leads = parts_.meta->IsLedHere();
   // A leader proposes its record even if it is unchanged, until one proposal succeeds. This detects
   // a rolled-back meta group now rather than when a real change is needed.

@@ -45,7 +45,6 @@ class JoinClient {
   Clock* const clock_;
   Executor* const control_;
   const Parts parts_;
-  uint32_t cluster_level_ = 0;  // as of the last Announce
   bool announcing_ = false;
   // Only one redirect is followed per tick. Otherwise two nodes that each believe the other to be
   // the leader would bounce the request forever.

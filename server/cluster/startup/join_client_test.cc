@@ -42,20 +42,10 @@ TEST_F(JoiningTest, OnlyAFreeNodeIsLetInAndOnlyByWhatItAskedInThisLife) {
   EXPECT_FALSE(join_client_.OnResponse(let_in, /*free=*/true));
 }
 
-TEST(AnnouncingTest, TheRedisPortIsAnnouncedOnceAllNodesKnowIt) {
-  fakes::TestNode node(1);
-  JoinClient client(node.runtime,
-                    {.own = node.own.get(), .messenger = &node.messenger, .meta = &node.meta});
-  internal::v1::ClusterState state;
-  internal::v1::NodeRecord& stored = *state.add_nodes();
-  const auto announced_at = [&](uint32_t level) {
-    stored.mutable_node()->set_feature_level(level);
-    client.Announce(ClusterView(state, NodeId(1)), {"a"});
-    return node.network.Take().at(0).envelope.join_request().node();
-  };
-  const internal::v1::NodeRecord before = announced_at(22);
-  const internal::v1::NodeRecord after = announced_at(23);
-  EXPECT_EQ(before.node().resp_address(), "");
+TEST(AnnouncingTest, AnAnnouncementWithoutTheRedisPortDoesNotRemoveIt) {
+  const internal::v1::NodeRecord after = fakes::TestNode(1).own->Announcement();
+  internal::v1::NodeRecord before = after;
+  before.mutable_node()->clear_resp_address();
   EXPECT_EQ(after.node().resp_address(), "me:6379");
   EXPECT_FALSE(SameAnnouncement(before, after));
   EXPECT_TRUE(SameAnnouncement(after, after));

@@ -3,8 +3,10 @@
 #include <utility>
 
 #include "fmt/format.h"
+#include "proto/feature_level.h"
 #include "server/cluster/state/cluster_state.h"
 #include "server/cluster/state/state_lookup.h"
+#include "server/cluster/state/upgrade_rule.h"
 #include "server/runtime/log.h"
 
 namespace quorate {
@@ -33,6 +35,10 @@ void JoinHandler::OnRequest(const internal::v1::Envelope& envelope, const Cluste
   if (record.disk_id() != envelope.disk_id() || view == nullptr) {
     return;
   }
+  if (record.node().feature_level() < LevelRequiredBy(parts_.own->feature_level())) {
+    Refuse(envelope, OlderPeerRefusal());
+    return;
+  }
   if (parts_.meta->IsLedHere()) {
     const internal::v1::NodeRecord* known = FindNodeByDisk(view->state(), record.disk_id());
     if (known != nullptr && SameAnnouncement(*known, record)) {
@@ -56,11 +62,16 @@ void JoinHandler::OnRequest(const internal::v1::Envelope& envelope, const Cluste
 void JoinHandler::RejectForeignNode(const internal::v1::Envelope& envelope) {
   LogWarning("membership/stranger_refused",
              {{"address", envelope.from_address()}, {"cluster_id", HexId(envelope.cluster_id())}});
+  Refuse(envelope,
+         fmt::format(
+             "the node at {} belongs to cluster {}, the one that asks to join it to cluster {}",
+             parts_.own->address(), HexId(parts_.own->identity().cluster_id),
+             HexId(envelope.cluster_id())));
+}
+
+void JoinHandler::Refuse(const internal::v1::Envelope& envelope, std::string why) {
   internal::v1::Envelope answer = AnswerTo(envelope);
-  answer.mutable_join_response()->set_refused(fmt::format(
-      "the node at {} belongs to cluster {}, the one that asks to join it to cluster {}",
-      parts_.own->address(), HexId(parts_.own->identity().cluster_id),
-      HexId(envelope.cluster_id())));
+  answer.mutable_join_response()->set_refused(std::move(why));
   parts_.messenger->Reply(envelope, std::move(answer));
 }
 
@@ -86,9 +97,7 @@ void JoinHandler::OnRefused(const std::string& disk_id, const absl::Status& stat
   if (waiting.empty() || !IsFinalRefusal(status)) {
     return;  // it asks again
   }
-  internal::v1::Envelope answer = AnswerTo(waiting.mapped());
-  answer.mutable_join_response()->set_refused(std::string(status.message()));
-  parts_.messenger->Reply(waiting.mapped(), std::move(answer));
+  Refuse(waiting.mapped(), std::string(status.message()));
 }
 
 void JoinHandler::OnView(const ClusterView& view) {

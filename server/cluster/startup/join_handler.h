@@ -50,6 +50,7 @@ class JoinHandler {
   static constexpr size_t kWaitingMax = 256;
 
   void RejectForeignNode(const internal::v1::Envelope& envelope);
+  void Refuse(const internal::v1::Envelope& envelope, std::string why);
   void Propose(const internal::v1::Envelope& envelope);
   void OnRefused(const std::string& disk_id, const absl::Status& status);
   void ReplyAccepted(const internal::v1::Envelope& envelope, NodeId node_id);

@@ -4,7 +4,7 @@ quorate_library(quorate_cluster_state
           cluster_state_regions.cc cluster_view.cc
           former_owners.cc keyspace_policy.cc lineage.cc meta_group.cc partition_counts.cc recent_changes.cc
           replica_specs.cc shared_keyspace.cc shared_state.cc state_lookup.cc state_publisher.cc
-          state_recovery.cc stored_state.cc
+          state_recovery.cc stored_state.cc upgrade_rule.cc
   DEPENDS quorate_replication quorate_placement quorate_proto_internal quorate_errors
           absl::flat_hash_map absl::status absl::statusor fmt::fmt)
 

@@ -5,12 +5,12 @@
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "proto/error_detail.h"
+#include "proto/feature_level.h"
 #include "server/cluster/state/authorize.h"
 #include "server/cluster/state/cluster_delta.h"
 #include "server/cluster/state/cluster_state.h"
 #include "server/cluster/state/drawn_changes.h"
 #include "server/cluster/state/test_access.h"
-#include "server/replication/feature_level.h"
 
 namespace quorate {
 namespace {
@@ -149,7 +149,6 @@ TEST_F(AccessTest, AChangeThatWasJudgedByAnEarlierAccessIsPlannedAgain) {
   Make(fakes::NewUser("anna"));
   EXPECT_TRUE(absl::IsAborted(ApplyClusterCommand(&state_, late)));
   EXPECT_EQ(FindUser(AccessOf(state_), "late"), nullptr);
-  EXPECT_EQ(FeatureLevelOf(late), kAccessFrom);
 }
 
 TEST_F(AccessTest, NamesAreRequiredOnlyOfNodesThatRequireTls) {

@@ -3,13 +3,12 @@
 #include <algorithm>
 #include <optional>
 #include <utility>
-#include <vector>
 
 #include "common/encoding.h"
 #include "common/status_macros.h"
 #include "fmt/format.h"
-#include "fmt/ranges.h"
 #include "proto/error_detail.h"
+#include "proto/feature_level.h"
 #include "server/cluster/state/access.h"
 #include "server/cluster/state/cluster_state_copy.h"
 #include "server/cluster/state/cluster_state_hidden.h"
@@ -20,7 +19,6 @@
 #include "server/cluster/state/lineage.h"
 #include "server/cluster/state/state_lookup.h"
 #include "server/cluster/state/state_recovery.h"
-#include "server/replication/feature_level.h"
 #include "server/storage/version.h"
 
 namespace quorate {
@@ -191,7 +189,7 @@ absl::Status ApplyChangeSettings(ClusterState* state, const kv::v1::ClusterSetti
   return absl::OkStatus();
 }
 
-// A kind that is added needs a new level (feature_level.cc): else builds that refuse it here end up
+// A kind that is added needs a new level (feature_level.h): else builds that refuse it here end up
 // with another state than the others.
 absl::Status ApplyChange(ClusterState* state, const ClusterCommand& command) {
   switch (command.change_case()) {
@@ -296,25 +294,10 @@ uint32_t FeatureLevelIn(const ClusterState& state) {
   return level.value_or(kFeatureLevelBase);
 }
 
-absl::Status CheckAllKnow(const ClusterState& state, const ClusterCommand& command) {
-  const uint32_t needed = FeatureLevelOf(command);
-  std::vector<uint64_t> behind;
-  for (const NodeRecord& node : state.nodes()) {
-    if (!node.node().removed() && LevelOf(node) < needed) {
-      behind.push_back(node.node().node_id());
-    }
-  }
-  return behind.empty() ? absl::OkStatus()
-                        : NotDone(kv::v1::REASON_NOT_AVAILABLE_YET,
-                                  fmt::format("some nodes run an earlier version that does not "
-                                              "support this: upgrade node {} first",
-                                              fmt::join(behind, ", ")));
-}
-
 bool SameAnnouncement(const NodeRecord& a, const NodeRecord& b) {
-  // A field that is not compared here is announced only at a restart. Adding one would make
-  // replicas of different versions diverge, unless it is sent only once all know it, as the Redis
-  // port is. A late announcement `b` from before that must not remove the port from the record `a`.
+  // A field that is not compared here is announced only at a restart. Comparing one more needs a
+  // new feature level. Nodes of 0.4.0 announce their Redis port only once they know their cluster's
+  // level, and a late announcement `b` from before must not remove it from the record `a`.
   const std::string& zone =
       a.node().has_announced_zone() ? a.node().announced_zone() : a.node().zone();
   return a.boot() == b.boot() && a.node().address() == b.node().address() &&

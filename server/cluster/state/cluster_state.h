@@ -32,12 +32,9 @@ inline constexpr size_t kIdBytes = 16;
 [[nodiscard]] absl::Status ApplyClusterCommand(internal::v1::ClusterState* state,
                                                const internal::v1::ClusterCommand& command);
 
-// Returns the lowest feature level (server/replication/feature_level.h) of all nodes that are not
+// Returns the lowest feature level (proto/feature_level.h) of all nodes that are not
 // removed. It only grows, because nodes with a lower level are not admitted.
 [[nodiscard]] uint32_t FeatureLevelIn(const internal::v1::ClusterState& state);
-// Returns NOT_AVAILABLE_YET, naming the nodes, if some are too old to apply the command.
-[[nodiscard]] absl::Status CheckAllKnow(const internal::v1::ClusterState& state,
-                                        const internal::v1::ClusterCommand& command);
 
 // Compares addresses, zone, weight, feature level and boot counter, but not ids.
 [[nodiscard]] bool SameAnnouncement(const internal::v1::NodeRecord& a,

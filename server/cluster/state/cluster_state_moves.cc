@@ -10,10 +10,10 @@
 #include "common/status_macros.h"
 #include "fmt/format.h"
 #include "proto/error_detail.h"
+#include "proto/feature_level.h"
 #include "server/cluster/state/cluster_state_regions.h"
 #include "server/cluster/state/keyspace_policy.h"
 #include "server/cluster/state/state_lookup.h"
-#include "server/replication/feature_level.h"
 
 namespace quorate {
 namespace {
@@ -261,7 +261,8 @@ PartitionPlacement PlannedOn(const PartitionPlacement& placement, bool is_quorum
 }
 
 // These return a recovered partition's only replica, without its incarnation.
-absl::StatusOr<ReplicaRef> SuccessorOf(const PartitionPlacement& placement, uint64_t survivor) {
+absl::StatusOr<ReplicaRef> SuccessorOfSurvivor(const PartitionPlacement& placement,
+                                               uint64_t survivor) {
   for (const auto* replicas :
        {&placement.replicas(), &placement.coming(), &placement.read_replicas()}) {
     for (const ReplicaRef& replica : *replicas) {
@@ -476,7 +477,7 @@ absl::Status ApplyRecoverPartition(ClusterState* state,
   ASSIGN_OR_RETURN(ReplicaRef recovered,
                    recover.survivor() == 0
                        ? EmptyFounder(*state, *placement, NodeId(recover.empty_on_node()))
-                       : SuccessorOf(*placement, recover.survivor()));
+                       : SuccessorOfSurvivor(*placement, recover.survivor()));
   recovered.set_incarnation(state->next_incarnation());
   state->set_next_incarnation(state->next_incarnation() + 1);
   state->set_era(state->era() + 1);

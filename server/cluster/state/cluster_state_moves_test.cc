@@ -6,10 +6,10 @@
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "proto/error_detail.h"
+#include "proto/feature_level.h"
 #include "server/cluster/state/cluster_state.h"
 #include "server/cluster/state/replica_specs.h"
 #include "server/cluster/state/state_lookup.h"
-#include "server/replication/feature_level.h"
 
 namespace quorate {
 namespace {

@@ -31,7 +31,7 @@ void Raise(ClusterState* state, Keyspace* keyspace) {
 }
 
 // Makes owners reject requests that use the old placement, and thus the old policy. The step is two
-// because older builds use two, and all nodes must compute the same state in a rolling upgrade.
+// because it always was, and a replica that replays old entries must compute the same state.
 void Fence(Keyspace* keyspace) {
   for (kv::v1::PartitionPlacement& placement : *keyspace->mutable_partitions()) {
     placement.set_epoch(placement.epoch() + 2);

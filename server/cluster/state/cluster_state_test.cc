@@ -9,7 +9,7 @@
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "proto/error_detail.h"
-#include "server/replication/feature_level.h"
+#include "proto/feature_level.h"
 
 namespace quorate {
 namespace {
@@ -130,18 +130,11 @@ TEST(ClusterStateTest, WhatAllNodesKnowIsNeverForgotten) {
   ASSERT_TRUE(ApplyClusterCommand(&state, node('b', 8, 2)).ok());
   EXPECT_EQ(FeatureLevelIn(state), kFeatureLevelBase);
 
-  ClusterCommand alter;
-  alter.mutable_alter_keyspace();
-  const absl::Status early = CheckAllKnow(state, alter);
-  EXPECT_EQ(DetailOf(early)->reason(), kv::v1::REASON_NOT_AVAILABLE_YET);
-  EXPECT_THAT(std::string(early.message()), testing::HasSubstr("upgrade node 3 first"));
-
   ClusterCommand given_up;
   given_up.mutable_set_node_state()->set_node_id(3);
   given_up.mutable_set_node_state()->set_removed(true);
   ASSERT_TRUE(ApplyClusterCommand(&state, given_up).ok());
   EXPECT_EQ(FeatureLevelIn(state), 8u) << "nobody waits for a node that is lost";
-  EXPECT_TRUE(CheckAllKnow(state, alter).ok());
 
   EXPECT_TRUE(ApplyClusterCommand(&state, node('a', 8, 3)).ok()) << "not all know 9";
   const ClusterState before = state;

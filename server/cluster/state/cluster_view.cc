@@ -6,15 +6,18 @@
 #include "common/status_macros.h"
 #include "proto/error_detail.h"
 #include "server/cluster/state/access.h"
+#include "server/cluster/state/cluster_state.h"
 #include "server/cluster/state/keyspace_policy.h"
 #include "server/cluster/state/state_lookup.h"
+#include "server/cluster/state/upgrade_rule.h"
 
 namespace quorate {
 
 ClusterView::ClusterView(std::shared_ptr<const SharedState> shared, NodeId self)
     : state_(std::move(shared)),
       access_(std::make_unique<const kv::v1::Access>(AccessOf(state()))),
-      self_(self) {
+      self_(self),
+      feature_level_(FeatureLevelIn(state())) {
   for (const internal::v1::NodeRecord& node : state().nodes()) {
     nodes_[NodeId(node.node().node_id())] = &node;
   }
@@ -62,7 +65,18 @@ absl::Status PublishedView::CheckRunning() const {
   return absl::OkStatus();
 }
 
+absl::Status PublishedView::CheckUpgraded(const ClusterView& view) const {
+  return view.feature_level() >= required_level_ ? absl::OkStatus()
+                                                 : AwaitsUpgrade(view.state(), required_level_);
+}
+
 absl::StatusOr<std::shared_ptr<const ClusterView>> PublishedView::Served() const {
+  ASSIGN_OR_RETURN(auto view, Current());
+  RETURN_IF_ERROR(CheckUpgraded(*view));
+  return view;
+}
+
+absl::StatusOr<std::shared_ptr<const ClusterView>> PublishedView::Current() const {
   const MutexLock lock(&mutex_);
   RETURN_IF_ERROR(CheckRunning());
   if (unstored_ != nullptr) {

@@ -40,6 +40,8 @@ class ClusterView {
   [[nodiscard]] const kv::v1::Access& access() const { return *access_; }
   [[nodiscard]] NodeId self() const { return self_; }
   [[nodiscard]] uint64_t epoch() const { return state_->epoch(); }
+  // Returns FeatureLevelIn of the state.
+  [[nodiscard]] uint32_t feature_level() const { return feature_level_; }
   // These return null if there is no match, or the keyspace is hidden.
   [[nodiscard]] const internal::v1::NodeRecord* node(NodeId node_id) const;
   [[nodiscard]] const kv::v1::Keyspace* keyspace(std::string_view name) const;
@@ -53,6 +55,7 @@ class ClusterView {
   const std::shared_ptr<const SharedState> state_;
   const std::unique_ptr<const kv::v1::Access> access_;
   const NodeId self_;
+  const uint32_t feature_level_;
   absl::flat_hash_map<NodeId, const internal::v1::NodeRecord*> nodes_;
   std::map<std::string, const kv::v1::Keyspace*, std::less<>> keyspaces_;
 };
@@ -70,6 +73,11 @@ class ViewListener {
 // pointer for one request. The lock is held only to copy that pointer. Thread-safe.
 class PublishedView {
  public:
+  // Sets the feature level that the cluster needs to serve. Call it before all else.
+  void RequireLevel(uint32_t level) { required_level_ = level; }
+  // Fails while the cluster is below that level (upgrade_rule.h).
+  [[nodiscard]] absl::Status CheckUpgraded(const ClusterView& view) const;
+
   // Returns null until the node has a cluster state.
   [[nodiscard]] std::shared_ptr<const ClusterView> Get() const {
     const MutexLock lock(&mutex_);
@@ -89,9 +97,12 @@ class PublishedView {
     const MutexLock lock(&mutex_);
     unstored_ = std::move(view);
   }
-  // Returns the view for a new request. Fails with SHUTTING_DOWN after Stop, with NOT_INITIALISED
-  // until the node has a cluster state, and with STORE_POISONED once its view is out of date.
+  // Returns the view for a new request. Fails as Current and CheckUpgraded do.
   [[nodiscard]] absl::StatusOr<std::shared_ptr<const ClusterView>> Served() const;
+  // The same for a request that an upgrade may need. Fails with SHUTTING_DOWN after Stop, with
+  // NOT_INITIALISED until the node has a cluster state, and with STORE_POISONED once its view is
+  // out of date.
+  [[nodiscard]] absl::StatusOr<std::shared_ptr<const ClusterView>> Current() const;
   // The same for a request that only needs to know where others serve it. Instead of failing with
   // STORE_POISONED, it returns the view that could not be stored.
   [[nodiscard]] absl::StatusOr<std::shared_ptr<const ClusterView>> ForRouting() const;
@@ -104,6 +115,7 @@ class PublishedView {
  private:
   [[nodiscard]] absl::Status CheckRunning() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
+  uint32_t required_level_ = 0;
   mutable Mutex mutex_;
   std::shared_ptr<const ClusterView> view_ ABSL_GUARDED_BY(mutex_);
   std::shared_ptr<const ClusterView> unstored_ ABSL_GUARDED_BY(mutex_);

@@ -5,11 +5,11 @@
 #include <vector>
 
 #include "fmt/format.h"
+#include "proto/feature_level.h"
 #include "server/cluster/state/cluster_state.h"
 #include "server/cluster/state/cluster_state_copy.h"
 #include "server/cluster/state/keyspace_policy.h"
 #include "server/cluster/state/state_lookup.h"
-#include "server/replication/feature_level.h"
 
 namespace quorate::fakes {
 
@@ -27,7 +27,7 @@ void Announce(uint64_t disk, uint64_t boot, uint32_t feature_level,
   record->set_boot(boot);
   record->mutable_node()->set_peer_address(fmt::format("peer-{}", disk));
   record->mutable_node()->set_weight(1);
-  if (feature_level >= kRegionsFrom) {
+  if (feature_level >= kFeatureLevelOldest) {
     record->mutable_node()->set_zone((disk + (boot % 16 == 0 ? 1 : 0)) % 2 == 0 ? "eu" : "us");
   }
   record->mutable_node()->set_feature_level(feature_level);
@@ -162,7 +162,7 @@ void DrawnChanges::DrawPolicyChange(const kv::v1::Keyspace& keyspace, ClusterCom
     case 2:
       command->mutable_resize_keyspace()->set_keyspace_id(keyspace.keyspace_id());
       command->mutable_resize_keyspace()->set_policy_epoch(keyspace.policy_epoch());
-      if (feature_level_ >= kRegionsFrom && Below(2) == 0) {
+      if (feature_level_ >= kFeatureLevelOldest && Below(2) == 0) {
         DrawRegions(command->mutable_resize_keyspace()->mutable_regions());
       } else {
         command->mutable_resize_keyspace()->set_replicas(static_cast<uint32_t>(1 + 2 * Below(2)));
@@ -185,7 +185,7 @@ void DrawnChanges::DrawRegions(kv::v1::RegionChange* change) {
 }
 
 void DrawnChanges::DrawMove(const PartitionPlacement& placement, ClusterCommand* command) {
-  if (feature_level_ >= kRegionsFrom && Below(4) == 0) {
+  if (feature_level_ >= kFeatureLevelOldest && Below(4) == 0) {
     auto* const change = command->mutable_change_read_replica();
     change->set_group_id(placement.group_id());
     change->set_placement_epoch(placement.epoch());

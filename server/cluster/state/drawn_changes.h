@@ -12,7 +12,7 @@ namespace quorate::fakes {
 // Begins with one node. Many of the generated commands are invalid or change nothing.
 class DrawnChanges {
  public:
-  // All nodes know that feature level.
+  // All nodes have that feature level. Below kFeatureLevelOldest, there are no regions.
   explicit DrawnChanges(uint64_t seed, uint32_t feature_level = 9);
 
   // Draws until one changes the state, applies it, and returns it.

@@ -9,7 +9,6 @@
 #include "gtest/gtest.h"
 #include "proto/error_detail.h"
 #include "server/cluster/state/state_lookup.h"
-#include "server/replication/feature_level.h"
 
 namespace quorate {
 namespace {
@@ -227,13 +226,6 @@ TEST(KeyspacePolicyTest, AReleasedClientKeepsRedisRoutingAndScripts) {
   KeyspacePolicy asked;
   KeepMissingSettings(current, &asked);
   EXPECT_TRUE(SamePolicy(current, CompletePolicy(asked).value_or(KeyspacePolicy())));
-}
-
-TEST(KeyspacePolicyTest, RedisRoutingAloneNeedsItsFeatureLevel) {
-  internal::v1::ClusterCommand command;
-  *command.mutable_create_keyspace()->mutable_keyspace()->mutable_policy() =
-      RedisPolicyWith("partitions", 1);
-  EXPECT_EQ(FeatureLevelOf(command), kRedisFrom);
 }
 
 }  // namespace

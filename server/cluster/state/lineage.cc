@@ -29,7 +29,7 @@ int StretchesUpTo(uint64_t epoch, const ClusterState& state) {
       state.descent().begin());
 }
 
-// The only possible check for states without stretches: very old ones, or those of older versions.
+// The only possible check for states without stretches: new ones, and those that 0.1.0 stored.
 bool GivesIdsAgain(const ClusterState& held, const ClusterState& offered) {
   return offered.next_node_id() < held.next_node_id() ||
          offered.next_keyspace_id() < held.next_keyspace_id() ||

@@ -10,7 +10,6 @@
 #include "server/cluster/state/drawn_changes.h"
 #include "server/cluster/state/state_lookup.h"
 #include "server/cluster/state/state_recovery.h"
-#include "server/replication/feature_level.h"
 
 namespace quorate {
 namespace {
@@ -169,7 +168,6 @@ TEST(DescentTest, AMetaGroupThatLostWhatItsProposerHoldsChangesNothing) {
   EXPECT_EQ(copy.state.SerializeAsString(), before.SerializeAsString());
   ClusterState none;
   EXPECT_TRUE(absl::IsDataLoss(ApplyClusterCommand(&none, command))) << "it has lost all";
-  EXPECT_EQ(FeatureLevelOf(command), kDescentFrom) << "others would make another state of it";
 }
 
 TEST(NewLineTest, WhoHoldsNothingThatWasLostFollowsIt) {
@@ -245,7 +243,6 @@ TEST(NewLineTest, NothingIsGivenThatTheOldLineMayHaveGiven) {
   ASSERT_EQ(line.meta_replicas_size(), 1);
   EXPECT_EQ(line.meta_replicas(0).node_id(), 3u);
   EXPECT_GT(line.meta_replicas(0).incarnation(), old.state.next_incarnation());
-  EXPECT_EQ(FeatureLevelIn(line), kDescentFrom);
   EXPECT_FALSE(IsLineToBegin(line));
 }
 

@@ -8,15 +8,15 @@
 
 namespace quorate {
 
-PartitionCounts CountPartitions(const internal::v1::ClusterState& state,
-                                const std::function<bool(NodeId)>& is_alive) {
+PartitionsByHealth CountPartitions(const internal::v1::ClusterState& state,
+                                   const std::function<bool(NodeId)>& is_alive) {
   absl::flat_hash_set<uint64_t> live;
   for (const internal::v1::NodeRecord& record : state.nodes()) {
     if (!record.node().removed() && is_alive(NodeId(record.node().node_id()))) {
       live.insert(record.node().node_id());
     }
   }
-  PartitionCounts counts;
+  PartitionsByHealth counts;
   for (const kv::v1::Keyspace& keyspace : state.keyspaces()) {
     if (IsHidden(keyspace)) {
       continue;

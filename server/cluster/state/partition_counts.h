@@ -10,7 +10,7 @@
 
 namespace quorate {
 
-struct PartitionCounts {
+struct PartitionsByHealth {
   size_t whole = 0;
   size_t short_of_some = 0;
   size_t without_any = 0;
@@ -18,8 +18,8 @@ struct PartitionCounts {
 
 // Compares each partition's replicas on live nodes with its replication factor. Incoming replicas
 // do not count. Calls `is_alive` once per node.
-[[nodiscard]] PartitionCounts CountPartitions(const internal::v1::ClusterState& state,
-                                              const std::function<bool(NodeId)>& is_alive);
+[[nodiscard]] PartitionsByHealth CountPartitions(const internal::v1::ClusterState& state,
+                                                 const std::function<bool(NodeId)>& is_alive);
 
 }  // namespace quorate
 

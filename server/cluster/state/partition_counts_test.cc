@@ -22,7 +22,7 @@ TEST(PartitionCountsTest, OnlyReplicasOnLiveNodesCount) {
   add(1, 3);
   add(2, 5);
   add(3, 5);
-  const PartitionCounts counts =
+  const PartitionsByHealth counts =
       CountPartitions(state, [](NodeId node) { return node != NodeId(3); });
   EXPECT_EQ(counts.whole, 1u);
   EXPECT_EQ(counts.short_of_some, 2u);

@@ -5,9 +5,9 @@
 #include <vector>
 
 #include "gtest/gtest.h"
+#include "proto/feature_level.h"
 #include "server/cluster/state/cluster_delta.h"
 #include "server/cluster/state/drawn_changes.h"
-#include "server/replication/feature_level.h"
 
 namespace quorate {
 namespace {

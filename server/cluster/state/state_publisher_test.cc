@@ -35,7 +35,7 @@ class StateKeeperTest : public ::testing::Test, public ViewListener {
   }
   uint64_t Stored() {
     internal::v1::ClusterState state;
-    EXPECT_TRUE(state.ParseFromString(records_.LoadClusterCache().value()));
+    EXPECT_TRUE(StoredState::Read(records_.LoadClusterCache().value(), &state).ok());
     return state.epoch();
   }
   static internal::v1::ClusterState StateOf(uint64_t epoch) {

@@ -1,11 +1,8 @@
 #include "server/cluster/state/state_recovery.h"
 
-#include <algorithm>
-
 #include "fmt/format.h"
 #include "proto/error_detail.h"
 #include "server/cluster/state/lineage.h"
-#include "server/replication/feature_level.h"
 #include "server/storage/version.h"
 
 namespace quorate {
@@ -55,9 +52,6 @@ absl::StatusOr<ClusterState> FirstOfLine(ClusterState state, const StateRecovery
   LeapAhead(wanted.line - state.line(), &state);
   state.set_line(wanted.line);
   state.set_epoch(wanted.line * kEpochsOfALine);
-  for (internal::v1::NodeRecord& record : *state.mutable_nodes()) {
-    record.mutable_node()->set_feature_level(std::max(record.node().feature_level(), kDescentFrom));
-  }
   for (kv::v1::Keyspace& keyspace : *state.mutable_keyspaces()) {
     if (keyspace.has_copy()) {
       keyspace.mutable_copy()->set_round(state.epoch());

@@ -4,7 +4,6 @@
 
 #include "fmt/format.h"
 #include "server/cluster/state/cluster_delta.h"
-#include "server/cluster/state/cluster_state.h"
 
 namespace quorate {
 namespace {
@@ -42,12 +41,6 @@ absl::StatusOr<StoredState> StoredState::Read(std::string_view text,
 
 std::string StoredState::Write(const internal::v1::ClusterState& state,
                                const std::vector<std::string>& deltas) {
-  // Until the first change with an origin, an older version may still be started here, and would
-  // skip commands that it cannot apply to a base with deltas. It stops at commands with an origin.
-  if (FeatureLevelIn(state) < kDeltasFrom || state.descent().empty()) {
-    delta_budget_ = 0;
-    return state.SerializeAsString();
-  }
   size_t weight = 0;
   for (const std::string& delta : deltas) {
     weight += delta.size() + kRecordWeight;

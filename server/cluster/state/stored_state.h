@@ -21,9 +21,6 @@ namespace quorate {
 // at most twice the base, and the amortised cost of a change is about twice its weight.
 class StoredState {
  public:
-  // Below this cluster feature level the state is written in full, because a node may still be
-  // downgraded to a version without deltas, and snapshots may be sent to such nodes.
-  static constexpr uint32_t kDeltasFrom = 10;
   // A delta's weight is its size plus this overhead, since every record costs time at startup.
   static constexpr size_t kRecordWeight = 256;
 

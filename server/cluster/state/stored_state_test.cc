@@ -86,9 +86,9 @@ struct VoterLife : ViewListener {
 
 class StoredStateTest : public ::testing::Test {
  protected:
-  // On a folder as released versions leave it.
-  void Begin(uint32_t level) {
-    changes_ = std::make_unique<fakes::DrawnChanges>(/*seed=*/3, level);
+  // On a folder as 0.1.0 leaves it.
+  void Begin() {
+    changes_ = std::make_unique<fakes::DrawnChanges>(/*seed=*/3);
     for (int i = 0; i < 100; ++i) {
       (void)changes_->Next();
     }
@@ -116,7 +116,7 @@ class StoredStateTest : public ::testing::Test {
 };
 
 TEST_F(StoredStateTest, BothStoresHoldEachStateByteForByte) {
-  Begin(StoredState::kDeltasFrom);
+  Begin();
   int bases = 0;
   for (int i = 0; i < 200; ++i) {
     voter_->Apply(changes_->Next());
@@ -134,7 +134,7 @@ TEST_F(StoredStateTest, BothStoresHoldEachStateByteForByte) {
 }
 
 TEST_F(StoredStateTest, AStartGoesOnWithTheRowThatItFinds) {
-  Begin(StoredState::kDeltasFrom);
+  Begin();
   StoredState never_restarted;
   for (int i = 0; i < 15; ++i) {
     const auto command = changes_->Next();
@@ -146,17 +146,8 @@ TEST_F(StoredStateTest, AStartGoesOnWithTheRowThatItFinds) {
   }
 }
 
-TEST_F(StoredStateTest, WhileANodeKnowsNoDeltasAllIsStoredAsItReadsIt) {
-  Begin(StoredState::kDeltasFrom - 1);
-  for (int i = 0; i < 10; ++i) {
-    voter_->Apply(changes_->Next());
-    EXPECT_EQ(voter_->log->GetNodeRecord("cluster").value(), Truth());
-    EXPECT_EQ(voter_->Data(), Truth());
-  }
-}
-
 TEST_F(StoredStateTest, WhatWasAdoptedOutlivesAPowerLoss) {
-  Begin(StoredState::kDeltasFrom);
+  Begin();
   for (int life = 1; life <= 8; ++life) {
     for (int i = 0; i < life; ++i) {
       voter_->Apply(changes_->Next());
@@ -175,7 +166,7 @@ TEST_F(StoredStateTest, WhatWasAdoptedOutlivesAPowerLoss) {
 }
 
 TEST_F(StoredStateTest, ChangesThatCameWhileTheDiskWasBusyAreAllStored) {
-  Begin(StoredState::kDeltasFrom);
+  Begin();
   for (int i = 0; i < 40; ++i) {
     voter_->disk.Pause();
     for (int waiting = 0; waiting <= i % 4; ++waiting) {
@@ -194,7 +185,7 @@ TEST_F(StoredStateTest, ChangesThatCameWhileTheDiskWasBusyAreAllStored) {
 }
 
 TEST_F(StoredStateTest, AReplicaGoesOnFromASnapshotOfARow) {
-  Begin(StoredState::kDeltasFrom);
+  Begin();
   ChangeUntilThereAreDeltas();
   const TestFolder other_folder;
   VoterLife other(other_folder, ReplicaId(2));
@@ -214,7 +205,7 @@ TEST_F(StoredStateTest, AReplicaGoesOnFromASnapshotOfARow) {
 }
 
 TEST_F(StoredStateTest, ADeltaThatDoesNotGoOnIsNamedAndNothingIsAppliedBehindIt) {
-  Begin(StoredState::kDeltasFrom);
+  Begin();
   StateRow row;
   voter_->Store(row.Begin(Truth()));
   const uint64_t epoch = changes_->state().epoch();

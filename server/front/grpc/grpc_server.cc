@@ -30,10 +30,10 @@ namespace {
 namespace health = grpc::health::v1;
 
 constexpr size_t kAcceptsPerRareMethod = 2;
-constexpr int kKeepaliveTimeMs = 10'000;
+constexpr int kClientKeepaliveTimeMs = 10'000;
 // An idle gRPC client may read its socket only every 5 s, and answers a ping that late.
-constexpr int kKeepaliveTimeoutMs = 20'000;
-constexpr int kPingIntervalMinMs = 1'000;
+constexpr int kClientKeepaliveTimeoutMs = 20'000;
+constexpr int kClientPingIntervalMinMs = 1'000;
 // A connection without requests for so long is ended in good order.
 constexpr int kConnectionIdleMs = 600'000;
 constexpr int kHeaderBytesMax = 16 << 10;
@@ -204,12 +204,12 @@ void Configure(grpc::ServerBuilder& builder, const GrpcServerOptions& options) {
                              static_cast<int>(options.streams_per_connection_max));
   builder.AddChannelArgument(GRPC_ARG_MAX_METADATA_SIZE, kHeaderBytesMax);
   builder.AddChannelArgument(GRPC_ARG_MAX_CONNECTION_IDLE_MS, kConnectionIdleMs);
-  builder.AddChannelArgument(GRPC_ARG_KEEPALIVE_TIME_MS, kKeepaliveTimeMs);
-  builder.AddChannelArgument(GRPC_ARG_KEEPALIVE_TIMEOUT_MS, kKeepaliveTimeoutMs);
+  builder.AddChannelArgument(GRPC_ARG_KEEPALIVE_TIME_MS, kClientKeepaliveTimeMs);
+  builder.AddChannelArgument(GRPC_ARG_KEEPALIVE_TIMEOUT_MS, kClientKeepaliveTimeoutMs);
   builder.AddChannelArgument(GRPC_ARG_KEEPALIVE_PERMIT_WITHOUT_CALLS, 1);
   // Clients may send a keepalive ping every second.
   builder.AddChannelArgument(GRPC_ARG_HTTP2_MIN_RECV_PING_INTERVAL_WITHOUT_DATA_MS,
-                             kPingIntervalMinMs);
+                             kClientPingIntervalMinMs);
 }
 
 absl::Status GrpcServerImpl::Listen() {

@@ -14,15 +14,12 @@
 #include "server/front/http/http_query.h"
 #include "server/front/http/http_text.h"
 #include "server/front/http/http_transact.h"
-#include "server/replication/feature_level.h"
 #include "server/service/validate.h"
 
 namespace quorate {
 namespace {
 
 constexpr size_t kTagBytes = 16;
-// The feature level mark for a request with a ttl, a touch or if_present.
-constexpr uint64_t kMarkOfExpiry = kLevelMark + kExpiryFrom;
 
 // Of /v1/keyspaces/NAME/keys[/KEY][?QUERY] or /v1/keyspaces/NAME/watch[?QUERY], not decoded.
 struct TargetParts {
@@ -113,7 +110,6 @@ absl::Status SetCondition(const HttpConditions& conditions, Write* write) {
     write->mutable_condition()->set_if_absent(true);
   } else if (if_match && if_match->any) {
     write->mutable_condition()->set_if_present(true);
-    write->mutable_header()->set_fence(kMarkOfExpiry);
   } else if (if_match) {
     if (if_match->versions.size() > 1) {
       return NotAvailableYet("If-Match", "a write with more than one version");
@@ -306,9 +302,6 @@ void TakeTtl(QueryParameters* query, Write* write) {
   const std::optional<uint64_t> ttl_ms = query->Ttl();
   if (ttl_ms) {
     write->set_ttl_ms(*ttl_ms);
-  }
-  if (write->ttl_ms() != 0 || std::is_same_v<Write, kv::v1::TouchRequest>) {
-    write->mutable_header()->set_fence(kMarkOfExpiry);
   }
 }
 

@@ -12,7 +12,6 @@ namespace {
 
 constexpr char kTagOfOnes[] = "\"31313131313131313131313131313131\"";
 constexpr char kTagOfTwos[] = "\"32323232323232323232323232323232\"";
-constexpr uint64_t kMarkOfLevel12 = (uint64_t{1} << 63) + 12;
 
 absl::StatusOr<HttpRequest> Translated(const std::string& method, const std::string& behind_keys,
                                        const std::string& headers = "") {
@@ -116,9 +115,7 @@ TEST(HttpRequestTest, ConditionsOfWritesGoIntoTheLog) {
 }
 
 TEST(HttpRequestTest, IfMatchWithAStarAsksThatTheKeyIsThere) {
-  const auto asks = [](const auto& write) {
-    return write.condition().if_present() && write.header().fence() == kMarkOfLevel12;
-  };
+  const auto asks = [](const auto& write) { return write.condition().if_present(); };
   EXPECT_TRUE(asks(CallOf<kv::v1::PutRequest>("PUT", "/k", "If-Match: *")));
   EXPECT_TRUE(asks(CallOf<kv::v1::DeleteRequest>("DELETE", "/k", "If-Match: *")));
   EXPECT_TRUE(asks(CallOf<kv::v1::TouchRequest>("PATCH", "/k", "If-Match: *")));
@@ -133,11 +130,9 @@ TEST(HttpRequestTest, ATtlIsATimeWithItsUnitOrNever) {
     const auto put = CallOf<kv::v1::PutRequest>("PUT", "/k?ttl=" + text);
     EXPECT_TRUE(put.has_ttl_ms()) << text;
     EXPECT_EQ(put.ttl_ms(), ttl_ms);
-    EXPECT_EQ(put.header().fence(), ttl_ms == 0 ? 0 : kMarkOfLevel12);
   }
   const auto plain = CallOf<kv::v1::PutRequest>("PUT", "/k");
   EXPECT_FALSE(plain.has_ttl_ms());
-  EXPECT_EQ(plain.header().fence(), 0U);
   for (const char* text : {"", "0", "0s", "30", "-1s", "1.5h", "1h30m", "s", "soon", "36526d",
                            "18446744073709552s", "99999999999999999999ms"}) {
     EXPECT_EQ(RefusedField("PUT", std::string("/k?ttl=") + text), "ttl") << text;
@@ -155,7 +150,6 @@ TEST(HttpRequestTest, APatchIsATouch) {
   EXPECT_EQ(touch.condition().if_version(), std::string(16, '1'));
   const auto by_keyspace = CallOf<kv::v1::TouchRequest>("PATCH", "/k");
   EXPECT_FALSE(by_keyspace.has_ttl_ms());
-  EXPECT_EQ(by_keyspace.header().fence(), kMarkOfLevel12);
   EXPECT_EQ(RefusedField("PATCH", "?ttl=2s"), "method");
   EXPECT_EQ(RefusedField("PATCH", "/k?ttl=2s", "Content-Length: 1"), "body");
   EXPECT_EQ(RefusedField("PATCH", "/k?ttl=2s", "If-None-Match: *"), "If-None-Match");

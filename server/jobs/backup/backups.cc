@@ -9,7 +9,6 @@
 
 #include "fmt/format.h"
 #include "proto/error_detail.h"
-#include "server/cluster/state/cluster_state.h"
 #include "server/cluster/state/keyspace_policy.h"
 #include "server/jobs/backup/record_loads.h"
 #include "server/jobs/backup/snapshot_coordinator.h"
@@ -113,9 +112,6 @@ Coroutine<> Backups::Answer(Request request, std::shared_ptr<OpenCall<Response>>
   absl::StatusOr<Response> answer = absl::CancelledError("");
   if (!view.ok()) {
     answer = view.status();
-  } else if (FeatureLevelIn((*view)->state()) < kBackupsFrom) {
-    answer = MakeError(kv::v1::REASON_NOT_AVAILABLE_YET, kv::v1::OUTCOME_NOT_DONE,
-                       "some nodes run an earlier version, which has no backups");
   } else if (call->reply) {
     answer = co_await Serve(*view, std::move(request), call->deadline - kBulkAnswerMargin);
   }

@@ -6,14 +6,14 @@
 #include <string_view>
 #include <utility>
 
-#include "server/replication/feature_level.h"
-
 namespace quorate {
 namespace {
 
 using internal::v1::Command;
 using internal::v1::CommandChunk;
 
+// This is part of the format, since all releases recognize a chunk by its first bytes (IsChunk).
+constexpr uint32_t kChunkLevel = 22;
 constexpr size_t kLastChunkBytesMax = 128;
 constexpr size_t kJoinReadBytes = size_t{1} << 20;
 constexpr size_t kJoinReservedBytesMax = size_t{64} << 20;
@@ -23,7 +23,7 @@ constexpr size_t kJoinSpareBytes = size_t{64} << 10;
 std::shared_ptr<const std::string> EncodeChunk(CommandChunk chunk) {
   Command command;
   command.set_format(kCommandFormat);
-  command.set_feature_level(kChunksFrom);
+  command.set_feature_level(kChunkLevel);
   *command.mutable_chunk() = std::move(chunk);
   return std::make_shared<const std::string>(command.SerializeAsString());
 }

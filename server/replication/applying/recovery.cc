@@ -158,7 +158,7 @@ absl::StatusOr<std::shared_ptr<ReplicaState>> LoadState(HostContext& context,
   meta.set_era(std::max(meta.era(), spec.era));
   ASSIGN_OR_RETURN(auto deduplication, LoadDeduplicationTable(context, spec.self, meta));
   return std::make_shared<ReplicaState>(spec, std::move(meta), std::move(deduplication),
-                                        context.options.feature_level, context.caches);
+                                        context.caches);
 }
 
 absl::Status LoadTransactions(HostContext& context, ReplicaState* state) {

@@ -8,6 +8,7 @@
 #include "common/status_macros.h"
 #include "fmt/format.h"
 #include "proto/error_detail.h"
+#include "proto/feature_level.h"
 #include "server/replication/applying/batch_writes.h"
 #include "server/replication/applying/change_history.h"
 #include "server/replication/applying/effects_check.h"
@@ -16,7 +17,6 @@
 #include "server/replication/applying/request.h"
 #include "server/replication/applying/transaction_writes.h"
 #include "server/replication/expiry_time.h"
-#include "server/replication/feature_level.h"
 #include "server/storage/byte_codec.h"
 #include "xxhash.h"
 
@@ -28,7 +28,7 @@ using internal::v1::Command;
 
 constexpr uint32_t kFormatKnown = 1;
 
-absl::Status CheckKnown(const Command& command, uint32_t feature_level) {
+absl::Status CheckKnown(const Command& command) {
   if (command.format() == 0) {
     return absl::InternalError("the command has no format");
   }
@@ -37,10 +37,10 @@ absl::Status CheckKnown(const Command& command, uint32_t feature_level) {
         fmt::format("the command has format {}, this build knows {}: upgrade this node",
                     command.format(), kFormatKnown));
   }
-  if (command.feature_level() > feature_level) {
+  if (command.feature_level() > kFeatureLevelKnown) {
     return absl::UnimplementedError(
         fmt::format("the command needs feature level {}, this build has {}: upgrade this node",
-                    command.feature_level(), feature_level));
+                    command.feature_level(), kFeatureLevelKnown));
   }
   if (command.has_transaction() ? !TransactionWrites::IsWellFormed(command)
                                 : command.body_case() == Command::BODY_NOT_SET) {
@@ -129,10 +129,8 @@ absl::Status TooManyClientsAhead() {
 }  // namespace
 
 ReplicaState::ReplicaState(const ReplicaSpec& spec, internal::v1::ReplicaMeta meta,
-                           DeduplicationTable deduplication, uint32_t feature_level,
-                           CacheKeeper* caches)
-    : feature_level_(feature_level),
-      group_(spec.group),
+                           DeduplicationTable deduplication, CacheKeeper* caches)
+    : group_(spec.group),
       replica_(spec.self),
       routing_(spec.routing),
       needs_load_(spec.needs_load),
@@ -161,7 +159,7 @@ absl::StatusOr<ReplicaState::Outcome> ReplicaState::Apply(const raft::Entry& ent
                                                           ApplyBatch* batch) {
   QUORATE_CHECK(entry.index.value() == meta_.applied_index() + 1) << entry.index.value();
   absl::StatusOr<Outcome> outcome = Outcome{WriteAnswer{}};
-  if (command != nullptr && command->has_chunk() && CheckKnown(*command, feature_level_).ok()) {
+  if (command != nullptr && command->has_chunk() && CheckKnown(*command).ok()) {
     if (before_chunks_ == nullptr) {
       before_chunks_ = std::make_unique<const internal::v1::ReplicaMeta>(MetaToStore());
     }
@@ -238,7 +236,7 @@ absl::StatusOr<ReplicaState::Outcome> ReplicaState::ApplyCommand(const Command& 
                                                                  uint64_t index,
                                                                  const ReplicaData& data,
                                                                  ClusterApplier* cluster) {
-  RETURN_IF_ERROR(CheckKnown(command, feature_level_));
+  RETURN_IF_ERROR(CheckKnown(command));
   if (command.has_copy()) {
     return Outcome{ApplyCopy(command, index, data)};
   }
@@ -481,7 +479,7 @@ absl::StatusOr<ReplicaState::Outcome> ReplicaState::ApplySteps(const Command& co
 }
 
 void ReplicaState::Remember(internal::v1::RequestRow row, uint64_t index, ApplyBatch* batch) {
-  // Older versions lack met_value, and all replicas must store and evict the same rows.
+  // Rows never had met_value, and all replicas must store and evict the same rows.
   row.mutable_result()->clear_met_value();
   for (AppliedResult& step : *row.mutable_result()->mutable_steps()) {
     step.clear_met_value();

@@ -35,10 +35,9 @@ namespace quorate {
 // The group and pending ApplyWork share ownership. Only its apply loop uses it.
 class ReplicaState {
  public:
-  // `meta` and `deduplication` come from the store, `feature_level` from ReplicaHost::Options.
+  // `meta` and `deduplication` come from the store.
   ReplicaState(const ReplicaSpec& spec, internal::v1::ReplicaMeta meta,
-               DeduplicationTable deduplication, uint32_t feature_level,
-               CacheKeeper* caches = nullptr);
+               DeduplicationTable deduplication, CacheKeeper* caches = nullptr);
 
   struct Outcome {
     // The answer for the proposer. An error means that the entry is applied, but was rejected.
@@ -203,7 +202,6 @@ class ReplicaState {
   void Remember(internal::v1::RequestRow row, uint64_t index, ApplyBatch* batch);
   internal::v1::AppliedResult ApplyTrim(uint64_t before_us, ApplyBatch* batch);
 
-  const uint32_t feature_level_;
   const GroupId group_;
   const ReplicaId replica_;
   const RoutingRule routing_;

@@ -1,13 +1,12 @@
 #include "server/replication/applying/request.h"
 
-#include <algorithm>
 #include "common/check.h"
 #include "fmt/format.h"
 #include "proto/condition.h"
 #include "proto/error_detail.h"
+#include "proto/feature_level.h"
 #include "server/replication/applying/command_chunks.h"
 #include "server/replication/applying/command_keys.h"
-#include "server/replication/feature_level.h"
 #include "server/runtime/fair_share.h"
 
 namespace quorate {
@@ -129,7 +128,7 @@ WriteRequest::WriteRequest(GroupId group, internal::v1::Command command, CallOpt
       sizes_(sizes),
       done_(std::move(done)) {
   command_.set_format(kCommandFormat);
-  command_.set_feature_level(FeatureLevelOf(command_));
+  command_.set_feature_level(kFeatureLevelOldest);
   bytes_ = Encode() + kTimesBytesMax;
 }
 
@@ -194,7 +193,6 @@ bool WriteRequest::Absorb(WriteRequest& next) {
   }
   AddStep(next);
   absorbed_bytes_ += next.bytes_;
-  command_.set_feature_level(std::max(command_.feature_level(), next.command_.feature_level()));
   return true;
 }
 
@@ -221,16 +219,9 @@ absl::StatusOr<WriteAnswer> WriteRequest::PartOf(absl::StatusOr<WriteAnswer>& of
   return answer;
 }
 
-void WriteRequest::RaiseFeatureLevel(uint32_t level) {
-  command_.set_feature_level(std::max(level, command_.feature_level()));
-  AppendNumber(internal::v1::Command::kFeatureLevelFieldNumber, command_.feature_level(),
-               &encoded_);
-}
-
 void WriteRequest::MarkRequestIdAhead() {
   command_.set_request_id_is_ahead(true);
   AppendNumber(internal::v1::Command::kRequestIdIsAheadFieldNumber, 1, &encoded_);
-  RaiseFeatureLevel(kClientsAheadFrom);
 }
 
 std::shared_ptr<const std::string> WriteRequest::TakePayload(uint64_t stamp, uint64_t elapsed_us) {

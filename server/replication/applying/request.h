@@ -119,8 +119,6 @@ class WriteRequest final : public OpenRequest {
   // one log entry serves both. Returns false unless both are small unconditional puts whose request
   // ids can share a row of the deduplication table. The worker calls it before TakePayload.
   [[nodiscard]] bool Absorb(WriteRequest& next);
-  // Makes replicas apply the command at `level` or above. The worker calls it before TakePayload.
-  void RaiseFeatureLevel(uint32_t level);
   // Sets Command.request_id_is_ahead. The worker calls it before TakePayload.
   void MarkRequestIdAhead();
   // Appends the time fields and returns the entry's payload. The worker calls it once.

@@ -40,7 +40,7 @@ TEST(WriteRequestTest, PayloadIsTheCommandWithItsHead) {
     ASSERT_TRUE(decoded.ParseFromString(*payload));
     internal::v1::Command expected = SomePut();
     expected.set_format(1);
-    expected.set_feature_level(4);
+    expected.set_feature_level(25);
     expected.set_stamp(stamp);
     expected.set_elapsed_us(elapsed_us);
     EXPECT_EQ(decoded.SerializeAsString(), expected.SerializeAsString());

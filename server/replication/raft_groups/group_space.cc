@@ -8,7 +8,6 @@
 #include "server/replication/applying/command_chunks.h"
 #include "server/replication/applying/command_keys.h"
 #include "server/replication/applying/rewrites.h"
-#include "server/replication/feature_level.h"
 #include "server/replication/no_space.h"
 #include "server/replication/permanent_replica.h"
 #include "server/replication/raft_groups/group.h"
@@ -208,10 +207,9 @@ void Group::AgeChangesIfSpaceIsShort(MonotonicTime now) {
     return ImpairmentOf(*impaired_, member.second).disk.level != DiskLevel::kHasRoom;
   };
   if (impaired_->empty() || !IsLeader() || spec_.group.IsZero() || spec_.owner ||
-      pause_.HoldsWrites() || context_->feature_level < kExpiryFrom ||
-      now < times_.last_at() + idle_max || cleanup_entries_ == kCleanupEntriesMax ||
-      std::ranges::none_of(spec_.members, is_short) || IsExhausted(self_node_) ||
-      WhyNoMajorityFor({})) {
+      pause_.HoldsWrites() || now < times_.last_at() + idle_max ||
+      cleanup_entries_ == kCleanupEntriesMax || std::ranges::none_of(spec_.members, is_short) ||
+      IsExhausted(self_node_) || WhyNoMajorityFor({})) {
     return;
   }
   cleanup_entries_ += ProposeExpire(0, now).ok() && spec_.changes_ms == 0 ? 1 : 0;

@@ -3,11 +3,11 @@
 #include <utility>
 
 #include "common/status_macros.h"
+#include "proto/feature_level.h"
 #include "server/replication/applying/clients_ahead.h"
 #include "server/replication/applying/command_chunks.h"
 #include "server/replication/applying/command_keys.h"
 #include "server/replication/applying/expiry_index.h"
-#include "server/replication/feature_level.h"
 #include "server/replication/raft_groups/group.h"
 #include "server/storage/disk_space.h"
 
@@ -60,16 +60,17 @@ absl::StatusOr<raft::LogIndex> Group::ProposeWrite(WriteRequest& request, Monoto
 }
 
 absl::StatusOr<raft::LogIndex> Group::Propose(WriteRequest& request, MonotonicTime now) {
-  if (context_->feature_level >= kOverdueHiddenFrom && !spec_.group.IsZero() &&
-      !IsGroupOfOwner(spec_.group)) {
-    request.RaiseFeatureLevel(kOverdueHiddenFrom);
+  // Requests are refused before they get here. This stops expiry, repair and other background work.
+  if (context_->feature_level < LevelRequiredBy(context_->options.feature_level) &&
+      !spec_.group.IsZero()) {
+    return absl::UnavailableError("the cluster waits until all its nodes are upgraded");
   }
   const uint64_t stamp = times_.Stamp(context_->runtime.clock->WallNow());
   // Clients learn the cluster's time from the newest stamp of any group.
   const uint64_t now_us =
       StampToMicros(std::max(stamp, context_->newest_stamp.load(std::memory_order_relaxed)));
   if (request.command().request_id().cluster_time_us() > now_us + ClientsAhead::kToleranceUs &&
-      context_->feature_level >= kClientsAheadFrom && !IsGroupOfOwner(spec_.group)) {
+      !IsGroupOfOwner(spec_.group)) {
     request.MarkRequestIdAhead();
   }
   auto payload = request.TakePayload(stamp, times_.ElapsedMicros(now));

@@ -268,16 +268,9 @@ void ReplicaHostImpl::Write(GroupId group, internal::v1::Command command, CallOp
     done(InvalidField("header.request_id.client_id", "must have 16 bytes"));
     return;
   }
-  auto request = std::make_shared<WriteRequest>(
-      group, std::move(command), options, std::move(done),
-      context_->feature_level >= kChunksFrom ? context_->options.chunks : ChunkSizes());
+  auto request = std::make_shared<WriteRequest>(group, std::move(command), options, std::move(done),
+                                                context_->options.chunks);
   request->stages.Mark(RequestStage::kHandedOver, context_->Now());
-  if (request->command().feature_level() > context_->feature_level && !IsGroupOfOwner(group)) {
-    request->Refuse(
-        {.reason = kv::v1::REASON_NOT_AVAILABLE_YET,
-         .message = "a node runs an earlier version that lacks this feature; upgrade all nodes"});
-    return;
-  }
   // The request keeps the context's counters alive. Without a slot, the worker will refuse it.
   GroupSlot* const slot = context_->directory.Find(group);
   if (slot != nullptr && !BypassesLimits(request->command()) &&

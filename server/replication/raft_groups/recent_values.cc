@@ -10,7 +10,7 @@ namespace {
 
 constexpr Duration kKeptFor = std::chrono::seconds(1);
 
-size_t HashOf(std::string_view key) { return std::hash<std::string_view>()(key); }
+size_t HashOfRecentKey(std::string_view key) { return std::hash<std::string_view>()(key); }
 
 }  // namespace
 
@@ -28,12 +28,12 @@ void RecentValues::Add(const internal::v1::BatchCommand& batch, raft::LogIndex i
 
 void RecentValues::Add(std::string_view key, std::string_view value, raft::LogIndex index) {
   if (value.size() > kSmallRewriteBytes) {
-    values_[{HashOf(key), value.size(), index.value()}] = false;
+    values_[{HashOfRecentKey(key), value.size(), index.value()}] = false;
   }
 }
 
 size_t RecentValues::SizeOf(std::string_view key) const {
-  const size_t hash = HashOf(key);
+  const size_t hash = HashOfRecentKey(key);
   auto found = values_.upper_bound({hash, SIZE_MAX, 0});
   if (found == values_.begin()) {
     return 0;

@@ -560,8 +560,7 @@ TEST_F(DistantSnapshotTest, SurvivesLossDuplicationAndReordering) {
             *from_->data->Checksum(from_->data->Snapshot(), ReplicaId(1)));
 }
 
-// An older receiver does not set `ahead`, and an older sender does not read it.
-TEST_F(DistantSnapshotTest, AnOlderPeerGetsOneChunkAtATimeAndNoProbe) {
+TEST_F(DistantSnapshotTest, AReceiverThatAsksForNoMoreGetsOneChunkAtATimeAndNoProbe) {
   int chunks = 0;
   copies_ = [&chunks](Message& message) {
     EXPECT_FALSE(message.has_probe());

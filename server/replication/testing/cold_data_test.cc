@@ -274,7 +274,6 @@ TEST_F(ColdDataTest, APrefetchReadsAheadUpToItsLimitOfBytes) {
 TEST_F(ColdDataTest, APrefetchOutlastsAWriteInChunks) {
   node_.data_cache_bytes = 1;
   Load(3);
-  node_.host->SetFeatureLevel(kChunksFrom);
   node_.apply_loop->Pause();
   ASSERT_TRUE(Waits(cluster_.Write(1, DeleteOf(1))));
   ASSERT_TRUE(Waits(cluster_.Put(1, {.key = "large", .value = std::string(2 << 20, 'v')})));

@@ -70,13 +70,6 @@ TEST_F(LargeWriteTest, TravelsInSmallMessagesAndKeepsItsPlaceAmongOtherWrites) {
   EXPECT_LT(largest, 4 * kChunkBytes);
 }
 
-TEST_F(LargeWriteTest, StaysWholeWhileANodeIsOlder) {
-  cluster_.node(1).host->SetFeatureLevel(kChunksFrom - 1);
-  const uint64_t before = StatusOf(1).last_index();
-  ASSERT_TRUE(cluster_.Await(PutLarge("a")).ok());
-  EXPECT_EQ(StatusOf(1).last_index(), before + 1);
-}
-
 TEST_F(LargeWriteTest, HasNoEffectIfItsLeaderStopsHalfway) {
   const auto put = PutHalf();
   EXPECT_FALSE(cluster_.Await(cluster_.Get(1, "a"))->found);

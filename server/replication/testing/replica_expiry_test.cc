@@ -4,6 +4,8 @@
 #include <utility>
 
 #include "gtest/gtest.h"
+#include "proto/error_detail.h"
+#include "server/replication/applying/replica_state.h"
 #include "server/replication/testing/test_cluster.h"
 
 namespace quorate {
@@ -179,19 +181,18 @@ TEST_F(ReplicaExpiryTest, ARepeatGetsTheFirstAnswerWithoutTheValueMet) {
   EXPECT_FALSE(again.result.steps(0).has_met_value());
 }
 
-TEST_F(ReplicaExpiryTest, NothingOfItIsLoggedWhileANodeDoesNotKnowIt) {
-  cluster_.node(1).host->SetFeatureLevel(kExpiryFrom - 1);
-  Command by_value = PutOf("a", seconds(0));
-  by_value.mutable_put()->mutable_condition()->set_if_value("");
-  Command in_batch;
-  *in_batch.mutable_batch()->add_steps()->mutable_put() = PutOf("a", seconds(1)).put();
+TEST_F(ReplicaExpiryTest, NothingIsLoggedWhileTheClusterAwaitsItsUpgrade) {
+  Write(PutOf("a", seconds(1)));
+  cluster_.node(1).host->SetFeatureLevel(kFeatureLevelOldest - 1);
   const uint64_t applied = Applied();
-  for (const Command& command :
-       {PutOf("a", seconds(1)), TouchOf("a", seconds(0)), by_value, in_batch}) {
-    EXPECT_FALSE(cluster_.Await(cluster_.Write(1, command)).ok());
-  }
+  const absl::Status refused = cluster_.Await(cluster_.Write(1, PutOf("b", seconds(0)))).status();
+  EXPECT_EQ(ReasonOf(refused), kv::v1::REASON_NO_LEADER);
+  EXPECT_EQ(OutcomeOf(refused), kv::v1::OUTCOME_NOT_DONE);
+  cluster_.scheduler.RunFor(seconds(5));
   EXPECT_EQ(Applied(), applied);
-  Write(PutOf("a", seconds(0)));
+  cluster_.node(1).host->SetFeatureLevel(kFeatureLevelOldest);
+  cluster_.scheduler.RunFor(seconds(5));
+  EXPECT_FALSE(Has(1, "a"));
 }
 
 TEST_F(ReplicaExpiryTest, ReadsDoNotSeeRecordsThatWaitForTheirRemoval) {
@@ -230,10 +231,18 @@ TEST_F(ReplicaExpiryTest, WritesDoNotSeeRecordsThatWaitForTheirRemoval) {
   EXPECT_TRUE(Has(2, "z4"));
 }
 
-TEST_F(ReplicaExpiryTest, NothingIsHiddenWhileANodeWouldNotHideIt) {
-  cluster_.node(1).host->SetFeatureLevel(kOverdueHiddenFrom - 1);
-  BeginMassExpiry();
-  EXPECT_TRUE(Read("z1").found);
+// A replica that replays entries of 0.2.0 must decide as the replicas that applied them then.
+TEST(ReplayedExpiryTest, CommandsOfLowerLevelsStillSeeOverdueRecords) {
+  internal::v1::ReplicaMeta meta;
+  meta.set_next_due_us(1'000'000);
+  meta.set_age_us(60'000'000);
+  const ReplicaState state({}, meta, DeduplicationTable({}, {}));
+  Command touch;
+  touch.mutable_touch()->set_key("a");
+  touch.set_feature_level(15);
+  EXPECT_FALSE(state.FindsOverdue(touch));
+  touch.set_feature_level(16);
+  EXPECT_TRUE(state.FindsOverdue(touch));
 }
 
 class OnlyReplicaExpiryTest : public ReplicaExpiryTest {

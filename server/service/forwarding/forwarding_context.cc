@@ -6,12 +6,11 @@
 #include <utility>
 
 #include "common/routing_key.h"
+#include "common/status_macros.h"
 #include "fmt/format.h"
 #include "proto/error_detail.h"
-#include "server/cluster/state/cluster_state.h"
 #include "server/cluster/state/keyspace_policy.h"
 #include "server/cluster/state/state_lookup.h"
-#include "server/replication/feature_level.h"
 
 namespace quorate {
 namespace {
@@ -27,16 +26,24 @@ std::vector<NodeId> WithIncoming(std::vector<NodeId> nodes,
   return nodes;
 }
 
+// Nothing is forwarded during an upgrade by a full stop. A node of an older release would serve the
+// request, and its answer would be refused.
+absl::StatusOr<std::shared_ptr<const ClusterView>> ViewToForwardBy(const PublishedView& published) {
+  ASSIGN_OR_RETURN(auto view, published.ForRouting());
+  RETURN_IF_ERROR(published.CheckUpgraded(*view));
+  return view;
+}
+
 }  // namespace
 
 std::optional<Destination> ForwardingContext::Find(std::string_view keyspace,
                                                    std::string_view key) const {
-  auto view = parts_.view->ForRouting();
+  auto view = ViewToForwardBy(*parts_.view);
   if (!view.ok()) {
     return std::nullopt;
   }
   const kv::v1::Keyspace* found = (*view)->keyspace(keyspace);
-  if (found == nullptr || IsQuorum(*found) || FeatureLevelIn((*view)->state()) < kForwardingFrom) {
+  if (found == nullptr || IsQuorum(*found)) {
     return std::nullopt;
   }
   const uint32_t partition =
@@ -47,7 +54,7 @@ std::optional<Destination> ForwardingContext::Find(std::string_view keyspace,
 }
 
 std::optional<Destination> ForwardingContext::Find(GroupId group) const {
-  auto view = parts_.view->ForRouting();
+  auto view = ViewToForwardBy(*parts_.view);
   const GroupPlace place = view.ok() ? (*view)->group(group.value()) : GroupPlace();
   if (place.keyspace == nullptr) {
     return std::nullopt;

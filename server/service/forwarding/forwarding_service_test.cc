@@ -16,6 +16,7 @@
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "proto/error_detail.h"
+#include "proto/feature_level.h"
 #include "server/entry/admission.h"
 #include "server/service/batch_result.h"
 #include "server/service/key_value_service.h"
@@ -42,7 +43,7 @@ class AnyNodeServiceTest : public testing::Test, public ForwardingClient {
   };
 
   AnyNodeServiceTest() {
-    SetLevel(kForwardingFrom);
+    SetLevel(kFeatureLevelOldest);
     context_.clock = &clock_;
     context_.control = &loop_;
     context_.host = &host_;
@@ -57,7 +58,7 @@ class AnyNodeServiceTest : public testing::Test, public ForwardingClient {
     for (const uint64_t id : {1, 2, 3}) {
       kv::v1::Node* node = state.add_nodes()->mutable_node();
       node->set_node_id(id);
-      node->set_feature_level(id == 3 ? level : kForwardingFrom);
+      node->set_feature_level(id == 3 ? level : kFeatureLevelOldest);
     }
     kv::v1::Keyspace* keyspace = state.add_keyspaces();
     keyspace->set_name("k");
@@ -172,13 +173,13 @@ TEST_F(AnyNodeServiceTest, WhoRoutesIsRefusedWithAHint) {
   EXPECT_TRUE(asked_.empty());
 }
 
-TEST_F(AnyNodeServiceTest, PassesNothingOnBesideANodeThatWouldNotUnderstand) {
-  SetLevel(kForwardingFrom - 1);
+TEST_F(AnyNodeServiceTest, NothingIsServedOrForwardedWhileANodeIsNotUpgraded) {
+  view_.RequireLevel(kFeatureLevelOldest);
+  SetLevel(kFeatureLevelOldest - 1);
   Put();
-  EXPECT_EQ(ReasonOf(PutStatus()), kv::v1::REASON_WRONG_NODE);
-  AddGet(0);
-  Batch();
-  EXPECT_THAT(results_, testing::ElementsAre("REASON_WRONG_NODE OUTCOME_NOT_DONE"));
+  EXPECT_EQ(ReasonOf(PutStatus()), kv::v1::REASON_NO_LEADER);
+  EXPECT_THAT(std::string(PutStatus().message()), testing::HasSubstr("waits for node 3:"));
+  EXPECT_TRUE(asked_.empty());
 }
 
 TEST_F(AnyNodeServiceTest, AWriteThatMayHaveBeenDoneGoesToNobodyElse) {
@@ -237,10 +238,10 @@ TEST_F(AnyNodeServiceTest, AStuckPartitionElsewhereTakesOnlyItsShareOfTheDoor) {
 }
 
 TEST_F(AnyNodeServiceTest, WhatIsUnknownOrMarkedAsTooNewIsRefusedBeforeAnythingIsDone) {
-  put_.mutable_header()->set_fence(kLevelMark + kForwardingFrom + 1);
+  put_.mutable_header()->set_fence(kLevelMark + kFeatureLevelOldest + 1);
   Put();
   EXPECT_EQ(ReasonOf(PutStatus()), kv::v1::REASON_NOT_AVAILABLE_YET);
-  put_.mutable_header()->set_fence(kLevelMark + kForwardingFrom);
+  put_.mutable_header()->set_fence(kLevelMark + kFeatureLevelOldest);
   Put();
   EXPECT_EQ(Serve(), 2u);
   kv::v1::PutRequest::GetReflection()->MutableUnknownFields(&put_)->AddVarint(77, 1);

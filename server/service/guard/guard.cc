@@ -83,7 +83,7 @@ absl::Status Guard::Enter(CallState* state, const google::protobuf::Message* req
   state->view_ = parts_.view->Newest();
   // Otherwise the call would be authorized without a state, and served by one that arrives later.
   if (state->view_ == nullptr && call.needs_cluster()) {
-    ASSIGN_OR_RETURN(state->view_, parts_.view->Served());
+    ASSIGN_OR_RETURN(state->view_, parts_.view->Current());
   }
   absl::Status status = CheckCaller(state, request);
   state->entered_ = true;

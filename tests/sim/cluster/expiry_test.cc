@@ -6,7 +6,6 @@
 #include <vector>
 
 #include "proto/error_detail.h"
-#include "server/replication/feature_level.h"
 #include "tests/sim/cluster/expiring_nodes.h"
 
 namespace quorate::sim {
@@ -226,117 +225,6 @@ TEST_F(ExpiryTest, AlteringAnotherKnobKeepsTheTtl) {
   scheduler_.RunFor(seconds(20));
   EXPECT_TRUE(Read(kExpiring, "after").ok());
 }
-
-// Two nodes of three know ttls. Whether the keyspace is a quorum one.
-class MixedExpiryTest : public ExpiryTest, public testing::WithParamInterface<bool> {
- protected:
-  MixedExpiryTest() {
-    cluster_.replication().feature_level = kForwardingFrom;
-    FoundWith(Policy());
-    cluster_.replication().feature_level = kFeatureLevelKnown;
-    Upgrade(1);
-    Upgrade(2);
-    EXPECT_TRUE(Write(kExpiring, "there", "v").ok());
-  }
-
-  static client::Policy Policy() {
-    return {.replication = GetParam() ? client::Replication::kQuorum : client::Replication::kRaft,
-            .replicas = 3,
-            .partitions = 1};
-  }
-  void Upgrade(uint32_t machine) {
-    cluster_.Crash(machine, CrashKind::kProcess);
-    ASSERT_TRUE(cluster_.Start(machine).ok());
-    scheduler_.RunFor(seconds(5));
-  }
-  template <class Response>
-  static kv::v1::Reason RefusalIn(const absl::StatusOr<Response>& got) {
-    return ReasonOf(got.status());
-  }
-  // A batch that is not atomic may refuse each step by itself.
-  static kv::v1::Reason RefusalIn(const absl::StatusOr<kv::v1::BatchResponse>& got) {
-    return got.ok() ? got->results(0).error().reason() : ReasonOf(got.status());
-  }
-  // At each node, with the mark and without. `raft_only`: a quorum keyspace may say that first.
-  template <class Request, class Response = ResponseOf<Request>>
-  void ExpectRefused(Request request, bool raft_only) {
-    request.mutable_header()->set_keyspace(kExpiring);
-    for (uint32_t machine = 1; machine <= cluster_.size(); ++machine) {
-      for (const uint64_t mark : {uint64_t{0}, (uint64_t{1} << 63) + 12}) {
-        request.mutable_header()->set_fence(mark);
-        const auto reason = Await<kv::v1::Reason>([&](auto done) {
-          cluster_.node(machine)->key_value_service()->Call(
-              {}, request, [done](const absl::StatusOr<Response>& got) { done(RefusalIn(got)); });
-        });
-        if (!raft_only || !GetParam() || reason != kv::v1::REASON_NEEDS_RAFT) {
-          EXPECT_EQ(reason, kv::v1::REASON_NOT_AVAILABLE_YET)
-              << machine << ": " << request.ShortDebugString();
-        }
-      }
-    }
-  }
-};
-
-TEST_P(MixedExpiryTest, RequestsAreRefusedAndNothingIsStored) {
-  kv::v1::PutRequest put;
-  put.set_key("new");
-  put.set_ttl_ms(1000);
-  ExpectRefused(put, /*raft_only=*/false);
-  put.clear_ttl_ms();
-  put.set_key("there");
-  put.mutable_condition()->set_if_present(true);
-  ExpectRefused(put, /*raft_only=*/true);
-  kv::v1::DeleteRequest removal;
-  removal.set_key("there");
-  removal.mutable_condition()->set_if_value("v");
-  ExpectRefused(removal, /*raft_only=*/true);
-  kv::v1::IncrementRequest increment;
-  increment.set_key("new");
-  increment.set_ttl_ms(1000);
-  ExpectRefused(increment, /*raft_only=*/true);
-  kv::v1::TouchRequest touch;
-  touch.set_key("there");
-  touch.set_ttl_ms(1000);
-  ExpectRefused(touch, /*raft_only=*/true);
-  kv::v1::BatchRequest batch;
-  kv::v1::BatchPut* const step = batch.add_operations()->mutable_put();
-  step->set_key("{there}new");
-  step->set_ttl_ms(1000);
-  ExpectRefused(batch, /*raft_only=*/false);
-  step->clear_ttl_ms();
-  batch.set_atomic(true);
-  kv::v1::BatchCheck* const check = batch.add_operations()->mutable_check();
-  check->set_key("{there}absent");
-  check->mutable_condition()->set_if_absent(true);
-  ExpectRefused(batch, /*raft_only=*/true);
-  scheduler_.RunFor(seconds(3));
-  EXPECT_EQ(Stored(), 3u);
-  EXPECT_EQ(Read(kExpiring, "there").value, "v");
-
-  Upgrade(3);
-  PutFor("new", seconds(1));
-  scheduler_.RunFor(seconds(1) + kLate);
-  EXPECT_TRUE(Read(kExpiring, "new").absent());
-}
-
-TEST_P(MixedExpiryTest, NoKeyspaceGetsATtl) {
-  client::Policy policy = Policy();
-  policy.ttl = minutes(1);
-  const auto create = [&] {
-    return Await<client::CreateKeyspaceResult>(
-        [&](auto done) { client_.core().CreateKeyspace("timed", policy, {}, done); });
-  };
-  EXPECT_EQ(create().reason, client::Reason::kNotAvailableYet);
-  const auto altered = Await<client::AlterKeyspaceResult>(
-      [&](auto done) { client_.core().AlterKeyspace(kExpiring, policy, 0, {}, done); });
-  EXPECT_EQ(altered.reason, client::Reason::kNotAvailableYet) << altered.status;
-  Upgrade(3);
-  EXPECT_TRUE(create().created);
-  ASSERT_TRUE(Write(kExpiring, "k", "v").ok());
-  EXPECT_FALSE(Read(kExpiring, "k").ttl.has_value());
-}
-
-INSTANTIATE_TEST_SUITE_P(RaftAndQuorum, MixedExpiryTest, testing::Bool());
 
 }  // namespace
 }  // namespace quorate::sim

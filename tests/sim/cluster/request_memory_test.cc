@@ -5,7 +5,6 @@
 #include <string>
 #include <vector>
 
-#include "server/replication/feature_level.h"
 #include "tests/sim/cluster/repartitioning_nodes.h"
 
 namespace quorate::sim {
@@ -100,18 +99,6 @@ TEST_F(TrimmingTest, FormerPartitionsAreTrimmedEvenToNothing) {
   ASSERT_TRUE(cluster_.HealAll().ok());
   EXPECT_EQ(Add(kWrites - 1, ids_.back()).reason, client::Reason::kRequestIdExpired);
   EXPECT_EQ(Add(kWrites - 1).value, 2);
-}
-
-TEST_F(TrimmingTest, NothingIsTrimmedUntilAllNodesAreUpgraded) {
-  cluster_.replication().feature_level = kTrimsFrom - 1;
-  FoundAndFill();
-  cluster_.replication().feature_level = kFeatureLevelKnown;
-  for (uint32_t machine = 1; machine <= cluster_.size(); ++machine) {
-    EXPECT_GT(MemoryOf(1), 3 * kRoom);
-    RestartWith(machine, kRoom);
-    scheduler_.RunFor(12 * kSecond);
-  }
-  EXPECT_LE(MemoryOf(1), kRoom);
 }
 
 }  // namespace

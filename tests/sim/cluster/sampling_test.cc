@@ -375,17 +375,6 @@ TEST_F(SamplingTest, SampledReadsWakeNoGroup) {
   EXPECT_EQ(RaftMessages(), quiet);
 }
 
-TEST_F(SamplingTest, NothingIsSampledBesideAnOlderNode) {
-  cluster_.replication().feature_level = kSamplingFrom - 1;
-  Begin(WithQuorums(1, 1));
-  PutAt(1, "k", [](bool done) { EXPECT_TRUE(done); });
-  scheduler_.RunFor(seconds(12));
-  EXPECT_EQ(ReasonOf(AskAt(1, kv::v1::GetSamplesRequest()).status()),
-            kv::v1::REASON_NOT_AVAILABLE_YET);
-  EXPECT_EQ(cluster_.machine(1).runtime().metrics->Expose().find("quorate_staleness_seconds_count"),
-            std::string::npos);
-}
-
 // 1,000 gets a second go to one node, which forwards most of them.
 TEST_F(SamplingTest, AHotKeyStandsOutAndCountsAtOneNode) {
   Begin({.partitions = 4});

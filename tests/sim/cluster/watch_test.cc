@@ -8,7 +8,6 @@
 #include <vector>
 
 #include "common/routing_key.h"
-#include "server/replication/feature_level.h"
 #include "server/watch/watch_token.h"
 #include "tests/sim/cluster/watching_nodes.h"
 
@@ -487,21 +486,6 @@ TEST_F(WatchTest, MemoryIsBoundedForAllPartitionsAndWatchersTogether) {
   scheduler_.RunFor(seconds(10));
   ExpectRight(watchers_.front().get());
   ExpectRight(watchers_.back().get());
-}
-
-TEST_F(WatchTest, NodesOfTheLevelBeforeRefuse) {
-  cluster_.replication().feature_level = kWatchesFrom - 1;
-  Begin(kNotKept);
-  cluster_.replication().feature_level = kFeatureLevelKnown;
-  for (uint32_t machine = 1; machine <= 3; ++machine) {
-    EXPECT_EQ(EndOf(OpenedAt(1)), kv::v1::REASON_NOT_AVAILABLE_YET) << machine;
-    EXPECT_EQ(Keep(kKept).reason, client::Reason::kNotAvailableYet) << machine;
-    cluster_.Crash(machine, CrashKind::kProcess);
-    StartAll();
-    scheduler_.RunFor(seconds(5));
-  }
-  ChangeSome(3);
-  ExpectRight(&ReadyAt(1));
 }
 
 TEST_F(WatchTest, QuorumKeyspacesRefuse) {

@@ -23,14 +23,14 @@ constexpr size_t kValueBytesMax = size_t{1} << 20;
 // Told of a run.
 constexpr size_t kWrongReceiptsMax = 10;
 
-struct Verb {
+struct NamedVerb {
   std::string_view name;
   HistoryOp op;
   bool has_value;
 };
-constexpr std::array kVerbs = {
-    Verb{"read", HistoryOp::kRead, false}, Verb{"write", HistoryOp::kWrite, true},
-    Verb{"cas", HistoryOp::kCas, true}, Verb{"delete", HistoryOp::kDelete, false}};
+constexpr std::array kRegisterVerbs = {
+    NamedVerb{"read", HistoryOp::kRead, false}, NamedVerb{"write", HistoryOp::kWrite, true},
+    NamedVerb{"cas", HistoryOp::kCas, true}, NamedVerb{"delete", HistoryOp::kDelete, false}};
 
 // Draws keys, values and what to do with them.
 class RegisterDraw {
@@ -146,10 +146,11 @@ std::optional<std::vector<RegisterWorkload::Step>> RegisterWorkload::StepsOf(
   const bool batch = words.front() == "batch";
   std::vector<Step> steps;
   for (size_t i = batch ? 1 : 0; i < words.size();) {
-    const auto* const verb = std::find_if(kVerbs.begin(), kVerbs.end(),
-                                          [&](const Verb& each) { return words[i] == each.name; });
-    const size_t length = verb != kVerbs.end() && verb->has_value ? 3 : 2;
-    if (verb == kVerbs.end() || i + length > words.size()) {
+    const auto* const verb =
+        std::find_if(kRegisterVerbs.begin(), kRegisterVerbs.end(),
+                     [&](const NamedVerb& each) { return words[i] == each.name; });
+    const size_t length = verb != kRegisterVerbs.end() && verb->has_value ? 3 : 2;
+    if (verb == kRegisterVerbs.end() || i + length > words.size()) {
       return std::nullopt;
     }
     steps.push_back({.op = verb->op, .key = words[i + 1]});

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "fmt/format.h"
+#include "proto/feature_level.h"
 #include "server/cluster/planning/disk_capacities.h"
 #include "server/cluster/planning/replacements.h"
 #include "server/cluster/state/cluster_state.h"
@@ -11,7 +12,6 @@
 #include "server/cluster/state/keyspace_policy.h"
 #include "server/cluster/state/state_lookup.h"
 #include "server/placement/planner.h"
-#include "server/replication/feature_level.h"
 
 namespace quorate::fakes {
 

@@ -24,7 +24,7 @@ struct DiskUse {
 
 // A replica that comes by a move takes nothing until its group gets on, and then all at once; one
 // that the state names no more takes nothing. The reconciler sees only what was measured. A node
-// that was given no volume is one of an earlier version: it tells nothing of its disk. One thread.
+// that was given no volume tells nothing of its disk. One thread.
 class FleetDisks {
  public:
   // `others`: what files that are no replicas take.
