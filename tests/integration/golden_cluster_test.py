@@ -5,7 +5,7 @@ import shutil
 import urllib.request
 
 import cluster
-from cluster import PATIENCE_S, REQUEST_S, wait_until
+from cluster import DONE, PATIENCE_S, REQUEST_S, until_served, wait_until
 from golden_cluster import LAGGING_ID, changes_of, wait_for_equal_replicas
 from golden_directory import answer_of, in_days, metric_in
 from golden_directory_test import FORMATS, GoldenTest
@@ -81,6 +81,42 @@ class GoldenClusterTest(GoldenTest):
         self.assert_retries_get_their_answers(self.cluster, self.recorded["requests"])
         self.assertEqual(changes_of(self.cluster, GOLDEN), self.recorded["changes"])
         self.assert_answers_are_those_of_the_release()
+
+    def start_two_that_refuse(self):
+        """They have a majority of every raft group, but the third node might still be started with 0.3.0."""
+        def is_refused_for_the_follower(command):
+            result = self.cluster.kvctl(*command.split(), endpoints=self.others, timeout=2)
+            self.assertNotEqual(result.code, DONE, result)
+            error = json.loads(result.errors)["error"]
+            self.assertEqual(error["outcome"], "not-done", result)
+            return f"node {LAGGING_ID}" in error["message"] and "0.4.0" in error["message"]
+
+        self.start(*self.others)
+        for command in ("get orders old", "put orders refused value"):
+            wait_until(lambda: is_refused_for_the_follower(command), PATIENCE_S, f"{command} names the missing node")
+        for node in self.others:
+            # Their quorum replicas wait for the third node too, so only the reason shows the rule.
+            wait_until(lambda: "0.4.0" in node.get("/readyz")[1], PATIENCE_S, f"{node.name} says why it is not ready")
+            self.assertFalse(node.is_ready(), node.name)
+
+    def assert_serves(self, nodes):
+        self.wait_ready(nodes)
+        self.assert_answers_are_those_of_the_release()
+        self.ask("put orders new value")
+        self.assertEqual(self.ask("get orders new")[0]["value"], "value")
+
+    def test_two_nodes_serve_only_once_the_third_is_removed(self):
+        self.start_two_that_refuse()
+        # It is refused until the others have taken the node for dead.
+        removal = until_served(lambda: self.cluster.kvctl("node", "remove", str(LAGGING_ID), "--yes"), PATIENCE_S,
+                               again=range(1, 256))
+        self.assert_code(DONE, removal)
+        self.assert_serves(self.others)
+
+    def test_two_nodes_serve_only_once_the_third_is_started(self):
+        self.start_two_that_refuse()
+        self.start(self.lagging)
+        self.assert_serves(self.cluster.nodes)
 
 
 if __name__ == "__main__":
