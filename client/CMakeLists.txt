@@ -5,8 +5,7 @@ quorate_library(quorate_client_core
           src/admin/explain.cc src/admin/explain_change.cc src/admin/policy_knobs.cc
           src/batch/batch_call.cc src/batch/client_core_transact.cc src/batch/partition_batch.cc
           src/batch/split_batch.cc
-          src/calls/attempt_timeouts.cc src/calls/feature_gate.cc src/calls/operation.cc
-          src/calls/public_reason.cc
+          src/calls/attempt_timeouts.cc src/calls/operation.cc src/calls/public_reason.cc
           src/calls/request_ids.cc src/calls/retry_policy.cc src/calls/scan_call.cc
           src/calls/stale_read_detector.cc src/calls/wait_list.cc src/calls/write_validation.cc
           src/lock/lock_call.cc src/lock/lock_key.cc src/lock/lock_loop.cc

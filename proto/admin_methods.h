@@ -50,7 +50,7 @@ inline constexpr std::tuple kAdminMethods{
         "DropKeyspace", Permission::kKeyspaceAdmin, ServedAt::kMetaLeader, {.repeatable = false}),
     Method<kv::v1::PurgeKeyspaceRequest, kv::v1::PurgeKeyspaceResponse>(
         "PurgeKeyspace", Permission::kClusterAdmin, ServedAt::kMetaLeader,
-        {.permission_for = PermissionForPurge, .purpose = "purge a keyspace"}),
+        {.permission_for = PermissionForPurge}),
     // Checksums read all data of the node.
     Method<kv::v1::ListReplicasRequest, kv::v1::ListReplicasResponse>(
         "ListReplicas", Permission::kRead, ServedAt::kNamedNode,
@@ -69,61 +69,53 @@ inline constexpr std::tuple kAdminMethods{
         "GetRepairStatus", Permission::kAnyUser, ServedAt::kNamedNode),
     Method<kv::v1::ListConflictsRequest, kv::v1::ListConflictsResponse>(
         "ListConflicts", Permission::kRead, ServedAt::kNamedNode),
-    Method<kv::v1::ListTasksRequest, kv::v1::ListTasksResponse>(
-        "ListTasks", Permission::kAnyUser, ServedAt::kMetaLeader, {.purpose = "list tasks"}),
+    Method<kv::v1::ListTasksRequest, kv::v1::ListTasksResponse>("ListTasks", Permission::kAnyUser,
+                                                                ServedAt::kMetaLeader),
     Method<kv::v1::ExplainPartitionRequest, kv::v1::ExplainPartitionResponse>(
-        "ExplainPartition", Permission::kAnyUser, ServedAt::kMetaLeader,
-        {.purpose = "explain a partition"}),
+        "ExplainPartition", Permission::kAnyUser, ServedAt::kMetaLeader),
     Method<kv::v1::RecoverClusterRequest, kv::v1::RecoverClusterResponse>(
-        "RecoverCluster", Permission::kClusterAdmin, ServedAt::kNamedNode,
-        {.purpose = "recover a cluster"}),
-    Method<kv::v1::GetAccessRequest, kv::v1::GetAccessResponse>(
-        "GetAccess", Permission::kAnyUser, ServedAt::kMetaLeader, {.purpose = "have users"}),
+        "RecoverCluster", Permission::kClusterAdmin, ServedAt::kNamedNode),
+    Method<kv::v1::GetAccessRequest, kv::v1::GetAccessResponse>("GetAccess", Permission::kAnyUser,
+                                                                ServedAt::kMetaLeader),
     // A late retry could restore a grant that was revoked since. The answer is slow, too.
     Method<kv::v1::ChangeAccessRequest, kv::v1::ChangeAccessResponse>(
         "ChangeAccess", Permission::kChangeUsers, ServedAt::kMetaLeader,
-        {.permission_for = PermissionForAccess, .repeatable = false, .purpose = "have users"}),
+        {.permission_for = PermissionForAccess, .repeatable = false}),
     Method<kv::v1::ChangeSettingsRequest, kv::v1::ChangeSettingsResponse>(
-        "ChangeSettings", Permission::kClusterAdmin, ServedAt::kMetaLeader, {.purpose = "balance"}),
+        "ChangeSettings", Permission::kClusterAdmin, ServedAt::kMetaLeader),
     Method<kv::v1::GetBalanceRequest, kv::v1::GetBalanceResponse>(
-        "GetBalance", Permission::kAnyUser, ServedAt::kMetaLeader, {.purpose = "balance"}),
+        "GetBalance", Permission::kAnyUser, ServedAt::kMetaLeader),
     Method<kv::v1::UnpinPartitionRequest, kv::v1::UnpinPartitionResponse>(
-        "UnpinPartition", Permission::kClusterAdmin, ServedAt::kMetaLeader, {.purpose = "balance"}),
+        "UnpinPartition", Permission::kClusterAdmin, ServedAt::kMetaLeader),
     Method<kv::v1::ResizeKeyspaceRequest, kv::v1::ResizeKeyspaceResponse>(
-        "ResizeKeyspace", Permission::kKeyspaceAdmin, ServedAt::kMetaLeader,
-        {.purpose = "change a replica count"}),
+        "ResizeKeyspace", Permission::kKeyspaceAdmin, ServedAt::kMetaLeader),
     Method<kv::v1::RepartitionKeyspaceRequest, kv::v1::RepartitionKeyspaceResponse>(
-        "RepartitionKeyspace", Permission::kKeyspaceAdmin, ServedAt::kMetaLeader,
-        {.purpose = "change a keyspace's partitions or replication"}),
-    Method<kv::v1::WhatIfRequest, kv::v1::WhatIfResponse>(
-        "WhatIf", Permission::kAnyUser, ServedAt::kMetaLeader, {.purpose = "predict a loss"}),
+        "RepartitionKeyspace", Permission::kKeyspaceAdmin, ServedAt::kMetaLeader),
+    Method<kv::v1::WhatIfRequest, kv::v1::WhatIfResponse>("WhatIf", Permission::kAnyUser,
+                                                          ServedAt::kMetaLeader),
     // A retry would find nothing to undrop.
     Method<kv::v1::UndropKeyspaceRequest, kv::v1::UndropKeyspaceResponse>(
-        "UndropKeyspace", Permission::kKeyspaceAdmin, ServedAt::kMetaLeader,
-        {.repeatable = false, .purpose = "undrop a keyspace"}),
+        "UndropKeyspace", Permission::kKeyspaceAdmin, ServedAt::kMetaLeader, {.repeatable = false}),
     Method<kv::v1::RegisterBackupRequest, kv::v1::RegisterBackupResponse>(
-        "RegisterBackup", Permission::kKeyspaceAdmin, ServedAt::kMetaLeader,
-        {.purpose = "back up"}),
-    Method<kv::v1::ReadRecordsRequest, kv::v1::RecordPage>(
-        "ReadRecords", Permission::kRead, ServedAt::kAnyNode, {.bulk = true, .purpose = "back up"}),
+        "RegisterBackup", Permission::kKeyspaceAdmin, ServedAt::kMetaLeader),
+    Method<kv::v1::ReadRecordsRequest, kv::v1::RecordPage>("ReadRecords", Permission::kRead,
+                                                           ServedAt::kAnyNode, {.bulk = true}),
     Method<kv::v1::TakeSnapshotRequest, kv::v1::TakeSnapshotResponse>(
-        "TakeSnapshot", Permission::kKeyspaceAdmin, ServedAt::kAnyNode,
-        {.bulk = true, .purpose = "back up"}),
-    Method<kv::v1::ExportAccessRequest, kv::v1::Access>(
-        "ExportAccess", Permission::kChangeUsers, ServedAt::kMetaLeader, {.purpose = "back up"}),
+        "TakeSnapshot", Permission::kKeyspaceAdmin, ServedAt::kAnyNode, {.bulk = true}),
+    Method<kv::v1::ExportAccessRequest, kv::v1::Access>("ExportAccess", Permission::kChangeUsers,
+                                                        ServedAt::kMetaLeader),
     Method<kv::v1::BeginRestoreRequest, kv::v1::BeginRestoreResponse>(
         "BeginRestore", Permission::kClusterAdmin, ServedAt::kMetaLeader,
-        {.permission_for = PermissionForRestore, .purpose = "restore"}),
+        {.permission_for = PermissionForRestore}),
     Method<kv::v1::LoadRecordsRequest, kv::v1::LoadRecordsResponse>(
-        "LoadRecords", Permission::kKeyspaceAdmin, ServedAt::kAnyNode,
-        {.bulk = true, .purpose = "restore"}),
+        "LoadRecords", Permission::kKeyspaceAdmin, ServedAt::kAnyNode, {.bulk = true}),
     Method<kv::v1::FinishRestoreRequest, kv::v1::FinishRestoreResponse>(
-        "FinishRestore", Permission::kKeyspaceAdmin, ServedAt::kMetaLeader, {.purpose = "restore"}),
+        "FinishRestore", Permission::kKeyspaceAdmin, ServedAt::kMetaLeader),
     // The handler withholds the keys of keyspaces that the caller may not read.
-    Method<kv::v1::GetLoadRequest, kv::v1::GetLoadResponse>(
-        "GetLoad", Permission::kAnyUser, ServedAt::kNamedNode, {.purpose = "measure load"}),
+    Method<kv::v1::GetLoadRequest, kv::v1::GetLoadResponse>("GetLoad", Permission::kAnyUser,
+                                                            ServedAt::kNamedNode),
     Method<kv::v1::GetSamplesRequest, kv::v1::GetSamplesResponse>(
-        "GetSamples", Permission::kAnyUser, ServedAt::kNamedNode, {.purpose = "measure staleness"}),
+        "GetSamples", Permission::kAnyUser, ServedAt::kNamedNode),
 };
 
 template <class AdminRequest>

@@ -58,8 +58,6 @@ struct MethodOptions {
   // The call belongs to a backup or restore. It is admitted like a scan, and a client waits for as
   // long as kBulkAttemptMax while the node is alive.
   bool bulk = false;
-  // For methods that some releases lack: completes "runs an earlier version, which cannot …".
-  std::string_view purpose{};
 };
 
 // One row. Its constructor has no default permission, so a method without one does not compile.

@@ -201,8 +201,7 @@ NodeStatus NodeStatusOf(const kv::v1::GetNodeStatusResponse& status) {
   out.disk_bytes = status.disk_bytes();
   out.disk_total_bytes = status.disk_total_bytes();
   out.disk_free_bytes = status.disk_free_bytes();
-  // Nodes up to 0.2.0 lack these two fields.
-  out.failures_total = status.has_failures_total() ? status.failures_total() : out.errors_total;
+  out.failures_total = status.failures_total();
   out.disk_low = status.disk_low();
   out.disk_full = status.disk_full();
   out.disk_exhausted = status.disk_exhausted();
@@ -210,9 +209,7 @@ NodeStatus NodeStatusOf(const kv::v1::GetNodeStatusResponse& status) {
   out.slow_reason = status.slow_reason();
   out.overloaded_queue = status.overloaded_queue();
   out.memory_short = status.memory_short();
-  out.store_failed = status.has_store_failed()
-                         ? status.store_failed()
-                         : out.not_ready_reason.starts_with("the store failed");
+  out.store_failed = status.store_failed();
   out.replicas = status.replicas();
   out.leaders = status.leaders();
   out.meta_leader = status.meta_leader();

@@ -4,7 +4,6 @@
 
 #include <memory>
 #include <string>
-#include <string_view>
 #include <type_traits>
 #include <utility>
 
@@ -21,9 +20,6 @@ struct AdminResult : Result {
   ResponseOf<Request> response;
 };
 
-// Replaces gRPC's error for an unknown method, which names no cause and leaves the outcome open.
-void ExplainMissingMethod(const std::string& address, std::string_view purpose, Result* result);
-
 template <class R, class Request, class Fill>
 void ClientCore::CallAdmin(const std::string& address, Request request, const AdminOptions& options,
                            Handler<R> handler, Fill fill) {
@@ -34,11 +30,10 @@ void ClientCore::CallAdmin(const std::string& address, Request request, const Ad
     handler(Refused<R>(InvalidField("dry_run", "this call has no dry run; nothing was done")));
     return;
   }
-  auto finish = [address, handler = std::move(handler), fill = std::move(fill)](
+  auto finish = [handler = std::move(handler), fill = std::move(fill)](
                     const Result& ended, ResponseOf<Request> response) mutable {
     R result;
     static_cast<Result&>(result) = ended;
-    ExplainMissingMethod(address, kMethodOf<Request>.purpose, &result);
     if (result.ok()) {
       fill(std::move(response), result);
     }

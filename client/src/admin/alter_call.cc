@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <chrono>
-#include <optional>
 #include <utility>
 
 #include "client/src/admin/policy_knobs.h"
@@ -103,19 +102,6 @@ class StateCall final : public std::enable_shared_from_this<StateCall> {
   int wrong_cluster_replies_ = 0;
 };
 
-// Older nodes refuse a policy that names this setting, so omit it if it is off and stays off.
-// Otherwise send it, since a node keeps the current value of an unset setting.
-template <class T>
-std::optional<T> WhereNeeded(std::optional<T> wanted, std::optional<T> Policy::* knob,
-                             const KeyspaceInfo& keyspace) {
-  constexpr T kOff{};
-  const std::optional<T> coming = TargetPolicy(keyspace).*knob;
-  if (keyspace.policy.*knob || coming || (keyspace.change && keyspace.change->from.*knob)) {
-    return wanted.value_or(coming.value_or(kOff));
-  }
-  return wanted == kOff ? std::nullopt : wanted;
-}
-
 }  // namespace
 
 void ReadClusterState(std::shared_ptr<CoreParts> parts, const std::string& keyspace,
@@ -179,17 +165,11 @@ void AlterCall::OnState(const ClusterStateResult& read) {
     return;
   }
   from_ = found->change ? found->change->from : found->policy;
-  PolicyKnobs knobs = spec_.knobs;
-  ForEachPolicyMember([&](std::string_view, auto member, auto knob) {
-    if constexpr (requires { (Policy().*member).has_value(); }) {
-      knobs.*knob = WhereNeeded(knobs.*knob, member, *found);
-    }
-  });
   // Apply the settings to the target of a running change. Applied to the old policy, they could
   // revert that change.
   SendAlteration(parts_,
                  {.name = spec_.name,
-                  .policy = Altered(TargetPolicy(*found), knobs),
+                  .policy = Altered(TargetPolicy(*found), spec_.knobs),
                   .policy_epoch = found->policy_epoch,
                   .dry_run = spec_.dry_run,
                   .deadline = spec_.deadline},

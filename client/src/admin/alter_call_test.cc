@@ -162,16 +162,13 @@ TEST_F(AlterCallTest, WhatIsNotNamedStaysWhicheverKnobIs) {
   }
 }
 
-// Oracle: nodes that know no ttl refuse a policy that has the field, and no keyspace of theirs has
-// a ttl.
-TEST_F(AlterCallTest, ATtlIsSentOnlyWhereThereIsOneOrShallBe) {
+// Oracle: a node keeps the ttl if a policy lacks the field.
+TEST_F(AlterCallTest, ATtlIsRemovedBySendingZero) {
   EXPECT_TRUE(Alter({.ttl = kNeverExpires}).ok());
   EXPECT_TRUE(sent_.back().policy().has_ttl_ms());
   EXPECT_EQ(sent_.back().policy().ttl_ms(), 0u);
   state_.mutable_keyspaces(0)->mutable_policy()->clear_ttl_ms();
   EXPECT_TRUE(Alter({.atomic = false}).ok());
-  EXPECT_FALSE(sent_.back().policy().has_ttl_ms());
-  EXPECT_TRUE(Alter({.ttl = kNeverExpires}).ok());
   EXPECT_FALSE(sent_.back().policy().has_ttl_ms());
   EXPECT_EQ(Alter({.ttl = std::chrono::seconds(-1)}).reason, Reason::kInvalidArgument);
 }

@@ -1,5 +1,4 @@
 // The admin calls of ClientCore.
-#include <string_view>
 #include <utility>
 
 #include "client/src/admin/access_convert.h"
@@ -10,9 +9,6 @@
 #include "client/src/calls/write_validation.h"
 #include "client/src/client_core.h"
 #include "client/src/convert.h"
-#include "fmt/format.h"
-#include "proto/error_detail.h"
-#include "proto/keyspace_settings.h"
 
 namespace quorate::client {
 namespace {
@@ -43,17 +39,6 @@ void FillDrain(const kv::v1::DrainNodeResponse& response, DrainNodeResult& resul
 
 }  // namespace
 
-void ExplainMissingMethod(const std::string& address, std::string_view purpose, Result* result) {
-  if (purpose.empty() || !absl::IsUnimplemented(result->status) || DetailOf(result->status)) {
-    return;
-  }
-  result->outcome = Outcome::kNotDone;
-  result->reason = Reason::kNotAvailableYet;
-  result->status = absl::UnimplementedError(fmt::format(
-      "the node {} runs an earlier version, which cannot {}: upgrade it",
-      address.empty() ? "that was asked as the meta group's leader" : "at " + address, purpose));
-}
-
 void ClientCore::GetClusterState(const AdminOptions& options, Handler<ClusterStateResult> handler) {
   ReadClusterState(parts_, /*keyspace=*/"", DeadlineAfter(options.timeout), std::move(handler));
 }
@@ -79,7 +64,6 @@ void ClientCore::CreateKeyspace(const std::string& name, const Policy& policy,
   kv::v1::CreateKeyspaceRequest request;
   request.set_name(name);
   ToWire(policy, request.mutable_policy());
-  ClearZeroSettings(request.mutable_policy());
   CallAdmin(/*address=*/"", std::move(request), options, std::move(handler),
             [parts = parts_, dry_run = options.dry_run](
                 const kv::v1::CreateKeyspaceResponse& response, CreateKeyspaceResult& result) {

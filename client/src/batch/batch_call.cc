@@ -4,7 +4,6 @@
 
 #include "client/src/batch/partition_batch.h"
 #include "client/src/calls/call.h"
-#include "client/src/calls/feature_gate.h"
 #include "client/src/calls/write_validation.h"
 #include "client/src/convert.h"
 #include "client/src/transport/node_error.h"
@@ -299,14 +298,10 @@ void BatchCall::Send(std::vector<Part> parts) {
   if (common.request_id) {
     ToWire(*common.request_id, header->mutable_request_id());
   }
-  const RequiredFeature feature = MarkRequiredFeature(&request);
   const std::string address = parts.front().target.address;
   parts_->transport->Call(address, request, deadline,
-                          [self = shared_from_this(), parts = std::move(parts),
-                           feature](absl::StatusOr<kv::v1::BatchResponse> answer) {
-                            if (!answer.ok()) {
-                              answer = WithUpgradeAdvice(feature, answer.status());
-                            }
+                          [self = shared_from_this(),
+                           parts = std::move(parts)](absl::StatusOr<kv::v1::BatchResponse> answer) {
                             self->OnAnswer(parts, std::move(answer));
                           });
 }

@@ -422,18 +422,19 @@ TEST_F(BatchCallTest, AnIdThatWasNeverUsedIsRenewedWhenExpired) {
   EXPECT_EQ(sequences.size(), 4u);
 }
 
-// A node before 0.4.0 goes on behind a write whose id has expired.
-TEST_F(BatchCallTest, AGetThatRanBehindAnExpiredWriteIsSentAgain) {
-  AnswerInTurn({Expired(), Refusal(kv::v1::REASON_KEY_NOT_FOUND), kServed});
+// A node refuses what follows a write whose id has expired for the same reason.
+TEST_F(BatchCallTest, AGetBehindAnExpiredWriteIsSentAgain) {
+  AnswerInTurn({Expired(), Refusal(kv::v1::REASON_REQUEST_ID_EXPIRED), kServed});
   const BatchResult result = Run(BatchOperations().Put(Key(0), "a").Get(Key(0)).Get(Key(0, 1)));
   EXPECT_TRUE(result.operations[1].ok()) << result.operations[1].status;
   EXPECT_EQ(result.operations[1].attempts, 2);
   EXPECT_EQ(result.operations[2].attempts, 1);
 }
 
-// Method: the only value that fits the answer is one that the library has to read again.
+// Method: the first answer ends no operation.
 TEST_F(BatchCallTest, AValueThatDidNotFitDoesNotKeepAnIdFromBeingRenewed) {
-  AnswerInTurn({Refusal(kv::v1::REASON_ANSWER_TOO_LARGE), Expired(), kServed});
+  AnswerInTurn({Refusal(kv::v1::REASON_ANSWER_TOO_LARGE), Expired(),
+                Refusal(kv::v1::REASON_REQUEST_ID_EXPIRED), kServed});
   const BatchResult result = Run(BatchOperations().Get(Key(0, 1)).Put(Key(0), "a").Get(Key(0)));
   EXPECT_EQ(result.operations[1].outcome, Outcome::kDone);
   ASSERT_EQ(transport_.batches.size(), 2u);

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <iterator>
-#include <map>
 #include <set>
 #include <string>
 #include <string_view>
@@ -21,10 +20,6 @@ void Fill(kv::v1::BatchResult&& from, BatchOperationResult* to) {
   to->context = std::move(*from.mutable_context());
   to->existed = from.existed();
   to->number = from.number();
-  if (!from.has_receipt()) {  // of an older node
-    from.mutable_receipt()->set_served_by(from.served_by());
-    from.mutable_receipt()->set_linearizable(!from.not_linearizable());
-  }
   to->receipt = ReceiptOf(from.receipt());
   to->current_version = VersionOf(from.error().current_version());
   to->current_value = CurrentValueOf(from.error());
@@ -135,25 +130,17 @@ void PartitionBatch::OnResults(const Target& target,
                                int* next) {
   std::vector<Item> left;
   std::set<std::string_view> unsure;  // keys with a write that may still be applied
-  // Keys with a write that is sent again under a new id, and its refusal.
-  std::map<std::string_view, absl::Status> expired;
   for (Item& item : left_) {
     kv::v1::BatchResult& result = *results->Mutable((*next)++);
     NoteReceipt(target, result.receipt());
     const std::string& key = call_->operation(item.position).key;
-    if (!item.write && expired.contains(key)) {
-      item.refusal = expired[key];  // a node before 0.4.0 has run it, and it has missed that write
-      left.push_back(item);
-    } else if (Take(item, result)) {
+    if (Take(item, result)) {
       if (!repeatable() && call_->result(item.position).outcome == Outcome::kUnknown) {
         unsure.insert(key);
       }
     } else if (unsure.contains(key)) {
       EndAfterUnknownWrite(item);
     } else {
-      if (item.write && ReasonOf(item.refusal) == kv::v1::REASON_REQUEST_ID_EXPIRED) {
-        expired[key] = item.refusal;
-      }
       left.push_back(item);
     }
   }
@@ -173,7 +160,7 @@ absl::Status PartitionBatch::DecidingRefusal(bool some_ended) const {
   const auto priority = [this, some_ended](const Item& item) {
     switch (ReasonOf(item.refusal)) {
       case kv::v1::REASON_ANSWER_TOO_LARGE:
-        // If nothing ended, the values that did fit were read behind an expired write.
+        // If nothing ended, the same request might get no further, so any other refusal decides.
         return some_ended ? Priority::kOverflow : Priority::kNoProgress;
       case kv::v1::REASON_REQUEST_ID_EXPIRED:
         // If the id cannot be renewed, this ends all items, so the others go first.

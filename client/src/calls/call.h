@@ -7,7 +7,6 @@
 #include <utility>
 
 #include "absl/functional/any_invocable.h"
-#include "client/src/calls/feature_gate.h"
 #include "client/src/calls/operation.h"
 #include "client/src/convert.h"
 #include "client/src/session_tokens.h"
@@ -24,7 +23,6 @@ class Call final : public Operation {
   Call(std::shared_ptr<CoreParts> parts, OperationSpec spec, Request request, FinishHandler finish)
       : Operation(std::move(parts), std::move(spec)),
         request_(std::move(request)),
-        required_feature_(MarkRequiredFeature(&request_)),
         finish_(std::move(finish)) {}
 
  private:
@@ -42,31 +40,28 @@ class Call final : public Operation {
         *header->mutable_session_token() = session()->PartOf(attempt.hash);
       }
     }
-    parts().transport->Call(
-        target.address, request_, deadline,
-        [self = std::static_pointer_cast<Call>(shared_from_this()), target,
-         mark = attempt.mark](absl::StatusOr<Response> answer) {
-          if (!answer.ok()) {
-            answer = WithUpgradeAdvice(self->required_feature_, answer.status());
-          }
-          if (!self->ClaimAnswer(mark, answer.status(), /*late_counts=*/true)) {
-            return;
-          }
-          if (!answer.ok()) {
-            self->OnAttemptEnd(target, answer.status());
-            return;
-          }
-          self->response_ = std::move(*answer);
-          if constexpr (requires { self->response_.header(); }) {
-            self->NoteReceipt(target, self->response_.header().receipt());
-            self->parts().ids->NoteClusterTime(self->response_.header().cluster_time_us(),
-                                               self->parts().clock->Now());
-            if (self->session() != nullptr) {
-              self->session()->Add(self->response_.header().session_token());
-            }
-          }
-          self->OnAttemptEnd(target, absl::OkStatus());
-        });
+    parts().transport->Call(target.address, request_, deadline,
+                            [self = std::static_pointer_cast<Call>(shared_from_this()), target,
+                             mark = attempt.mark](absl::StatusOr<Response> answer) {
+                              if (!self->ClaimAnswer(mark, answer.status(), /*late_counts=*/true)) {
+                                return;
+                              }
+                              if (!answer.ok()) {
+                                self->OnAttemptEnd(target, answer.status());
+                                return;
+                              }
+                              self->response_ = std::move(*answer);
+                              if constexpr (requires { self->response_.header(); }) {
+                                self->NoteReceipt(target, self->response_.header().receipt());
+                                self->parts().ids->NoteClusterTime(
+                                    self->response_.header().cluster_time_us(),
+                                    self->parts().clock->Now());
+                                if (self->session() != nullptr) {
+                                  self->session()->Add(self->response_.header().session_token());
+                                }
+                              }
+                              self->OnAttemptEnd(target, absl::OkStatus());
+                            });
   }
 
   void Finish(OperationResult ended) override {
@@ -78,7 +73,6 @@ class Call final : public Operation {
   }
 
   Request request_;
-  const RequiredFeature required_feature_;
   FinishHandler finish_;
   Response response_;
 };

@@ -77,18 +77,6 @@ TEST_F(DirectCallTest, CallsWithoutADryRunRefuseOne) {
   EXPECT_EQ(refused, 3);
 }
 
-// The transport of tests has no such call, as a node of an earlier version.
-TEST_F(DirectCallTest, ARecoveryAtANodeOfAnEarlierVersionIsNotDoneAndSaysSo) {
-  std::optional<RecoverClusterResult> result;
-  core_->RecoverCluster("n1", {.node_id = 1, .accept_loss = true}, {},
-                        [&](RecoverClusterResult r) { result = std::move(r); });
-  ASSERT_TRUE(time_.RunUntil([&] { return result.has_value(); }));
-  EXPECT_EQ(result->outcome, Outcome::kNotDone);
-  EXPECT_EQ(result->reason, Reason::kNotAvailableYet);
-  EXPECT_EQ(result->status.message(),
-            "the node at n1 runs an earlier version, which cannot recover a cluster: upgrade it");
-}
-
 // A channel that failed once fails at once until it is connected.
 TEST_F(DirectCallTest, LaterFailuresMayBeQuick) {
   transport_.init = [this](const std::string&, const kv::v1::InitRequest&) {

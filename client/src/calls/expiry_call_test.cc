@@ -7,7 +7,6 @@
 #include <utility>
 #include <vector>
 
-#include "client/src/calls/write_validation.h"
 #include "client/src/client_core.h"
 #include "client/src/transport/test_transport.h"
 #include "gmock/gmock.h"
@@ -23,8 +22,6 @@ using std::chrono::milliseconds;
 using std::chrono::seconds;
 using ::testing::ElementsAre;
 using ::testing::HasSubstr;
-
-constexpr uint64_t kMarkOfTwelve = (uint64_t{1} << 63) + 12;
 
 absl::Status JudgedAs(kv::v1::Reason reason, const std::optional<std::string>& met = {}) {
   kv::v1::ErrorDetail detail;
@@ -66,7 +63,7 @@ class ExpiryCallTest : public testing::Test {
           PutStatus(status, result);
         }
       }
-      return Judge(request.header(), std::move(answer));
+      return Judge(std::move(answer));
     };
     Connect(ClientOptions().inflight_bytes_max);
   }
@@ -85,14 +82,12 @@ class ExpiryCallTest : public testing::Test {
              std::vector<Request>* sent) {
     *rule = [this, sent](const std::string&, const Request& request) {
       sent->push_back(request);
-      return Judge(request.header(), Behaviour<Response>());
+      return Judge(Behaviour<Response>());
     };
   }
   template <class Response>
-  Behaviour<Response> Judge(const kv::v1::RequestHeader& header, Behaviour<Response> answer) {
-    if (is_released_ && header.fence() != 0) {
-      answer.answer = NotAvailableYet("header.fence", "a fencing token");
-    } else if (!error_.ok()) {
+  Behaviour<Response> Judge(Behaviour<Response> answer) {
+    if (!error_.ok()) {
       answer.answer = error_;
     }
     answer.silent = silences_-- > 0;
@@ -127,21 +122,14 @@ class ExpiryCallTest : public testing::Test {
     return Await<CreateKeyspaceResult>(
         [&](auto done) { core_->CreateKeyspace("new", policy, {}, done); });
   }
-  static void ExpectUpgradeAdvice(const Result& result) {
-    EXPECT_EQ(result.outcome, Outcome::kNotDone) << result;
-    EXPECT_EQ(result.reason, Reason::kNotAvailableYet) << result;
-    EXPECT_EQ(result.attempts, 1);
-    EXPECT_THAT(PrintedText(result), HasSubstr("upgrade the nodes"));
-  }
   static void ExpectInvalid(const Result& result, const std::string& field) {
     EXPECT_EQ(result.outcome, Outcome::kNotDone) << result;
     EXPECT_EQ(result.attempts, 0) << result;
     EXPECT_THAT(PrintedText(result), HasSubstr("(invalid-argument): " + field + ":"));
   }
 
-  bool is_released_ = false;  // it refuses marks, and takes all else
-  absl::Status error_;        // of every request
-  int silences_ = 0;          // so many answers are lost
+  absl::Status error_;  // of every request
+  int silences_ = 0;    // so many answers are lost
   std::function<absl::Status(int position)> step_ = [](int) { return absl::OkStatus(); };
   std::vector<kv::v1::PutRequest> puts_;
   std::vector<kv::v1::DeleteRequest> deletes_;
@@ -153,7 +141,7 @@ class ExpiryCallTest : public testing::Test {
   std::unique_ptr<ClientCore> core_;
 };
 
-TEST_F(ExpiryCallTest, NoTtlNeverAndATimeAreThreeRequestsAndOnlyTheLastIsMarked) {
+TEST_F(ExpiryCallTest, NoTtlNeverAndATimeAreThreeRequests) {
   EXPECT_TRUE(Put({}).ok());
   EXPECT_TRUE(Put({.ttl = kNeverExpires}).ok());
   EXPECT_TRUE(Put({.ttl = seconds(30)}).ok());
@@ -161,65 +149,23 @@ TEST_F(ExpiryCallTest, NoTtlNeverAndATimeAreThreeRequestsAndOnlyTheLastIsMarked)
   EXPECT_FALSE(puts_[0].has_ttl_ms());
   EXPECT_TRUE(puts_[1].has_ttl_ms());
   EXPECT_EQ(puts_[2].ttl_ms(), 30'000u);
-  EXPECT_EQ(puts_[0].header().fence() + puts_[1].header().fence(), 0u);
-  EXPECT_EQ(puts_[2].header().fence(), kMarkOfTwelve);
   EXPECT_TRUE(Increment({.ttl = kTtlMax}).ok());
   EXPECT_EQ(increments_.at(0).ttl_ms(), 3'155'760'000'000u);
   EXPECT_TRUE(Delete({.condition = Condition::IfValue("")}).ok());
   EXPECT_TRUE(deletes_.at(0).condition().has_if_value()) << "an empty value is a value";
 }
 
-TEST_F(ExpiryCallTest, AReleasedNodeDoesNothingOfWhatItDoesNotKnow) {
-  is_released_ = true;
-  ExpectUpgradeAdvice(Put({.ttl = milliseconds(1)}));
-  ExpectUpgradeAdvice(Increment({.ttl = seconds(1)}));
-  std::vector<BatchOperation> novel = {{.kind = Kind::kPut, .key = "k", .ttl = seconds(1)},
-                                       {.kind = Kind::kIncrement, .key = "k", .ttl = seconds(1)},
-                                       {.kind = Kind::kTouch, .key = "k", .ttl = kNeverExpires}};
-  for (const Condition& condition : {Condition::IfPresent(), Condition::IfValue("")}) {
-    ExpectUpgradeAdvice(Put({.condition = condition}));
-    ExpectUpgradeAdvice(Delete({.condition = condition}));
-    novel.push_back({.kind = Kind::kPut, .key = "k", .condition = condition});
-    novel.push_back({.kind = Kind::kDelete, .key = "k", .condition = condition});
-  }
-  for (const BatchOperation& operation : novel) {
-    for (const bool atomic : {false, true}) {
-      ExpectUpgradeAdvice(Batch(BatchOperations().Get("a").Add(operation), {.atomic = atomic}));
-    }
-  }
-  ExpectUpgradeAdvice(Batch(BatchOperations().Check("k", Condition::IfAbsent()), {.atomic = true}));
-  EXPECT_TRUE(Put({.condition = Condition::IfAbsent(), .ttl = kNeverExpires}).ok());
-  EXPECT_TRUE(Batch(BatchOperations().Put("a", "1", Condition::IfAbsent()).Increment("b")).ok());
-}
-
-TEST_F(ExpiryCallTest, ATouchAtAReleasedNodeIsNotDoneByCallAndByPipeline) {
-  error_ = absl::UnimplementedError("");
-  ExpectUpgradeAdvice(Touch({.ttl = seconds(1)}));
-  error_ = InvalidField("operations.request", "is missing, or of a kind that this version lacks");
-  ExpectUpgradeAdvice(Touch({.ttl = seconds(1)}));
-  error_ = InvalidField("ttl_ms", "the keyspace has none");
-  EXPECT_EQ(Touch({}).reason, Reason::kInvalidArgument);
-}
-
-// Oracle: the attempt without an answer may have met a node that knew more.
-TEST_F(ExpiryCallTest, ARefusalForTheLevelDoesNotSettleAnAttemptThatWasLost) {
-  is_released_ = true;
+// Oracle: the attempt without an answer may have met a node that accepted it.
+TEST_F(ExpiryCallTest, ARefusalDoesNotSettleAnAttemptThatWasLost) {
+  error_ = JudgedAs(kv::v1::REASON_NOT_AVAILABLE_YET);
   silences_ = 1;
   EXPECT_EQ(Put({.timeout = seconds(60), .ttl = seconds(1)}).outcome, Outcome::kUnknown);
 }
 
-TEST_F(ExpiryCallTest, AKeyspaceNamesATtlOnlyWhereItHasOne) {
-  transport_.create = [](const std::string&, const kv::v1::CreateKeyspaceRequest& request) {
-    Behaviour<kv::v1::CreateKeyspaceResponse> answer;
-    if (request.policy().has_ttl_ms()) {
-      answer.answer = NotAvailableYet("policy", "the setting with number 15");
-    }
-    return answer;
-  };
-  EXPECT_TRUE(Create({}).ok());
-  EXPECT_TRUE(Create({.ttl = kNeverExpires}).ok());
-  ExpectUpgradeAdvice(Create({.ttl = seconds(1)}));
-  ExpectInvalid(Create({.ttl = seconds(-1)}), "policy.ttl");
+TEST_F(ExpiryCallTest, OnlyTheNodeCanRefuseATouchWithoutATtl) {
+  error_ = InvalidField("ttl_ms", "the keyspace has none");
+  EXPECT_EQ(Touch({}).reason, Reason::kInvalidArgument);
+  EXPECT_FALSE(touches_.at(0).has_ttl_ms());
 }
 
 TEST_F(ExpiryCallTest, ATouchIsRepeatedUnderItsIdAndAnAbsentKeySettlesIt) {
@@ -231,7 +177,6 @@ TEST_F(ExpiryCallTest, ATouchIsRepeatedUnderItsIdAndAnAbsentKeySettlesIt) {
   ASSERT_EQ(touches_.size(), 2u);
   for (const kv::v1::TouchRequest& sent : touches_) {
     EXPECT_EQ(sent.ttl_ms(), 9000u);
-    EXPECT_EQ(sent.header().fence(), kMarkOfTwelve);
     EXPECT_NE(sent.header().request_id().sequence(), 0u);
     EXPECT_EQ(sent.header().request_id().sequence(),
               touched.request_id.value_or(RequestId()).sequence);
@@ -239,6 +184,7 @@ TEST_F(ExpiryCallTest, ATouchIsRepeatedUnderItsIdAndAnAbsentKeySettlesIt) {
 }
 
 TEST_F(ExpiryCallTest, WhatMakesNoSenseIsNotSent) {
+  ExpectInvalid(Create({.ttl = seconds(-1)}), "policy.ttl");
   ExpectInvalid(Put({.ttl = milliseconds(-1)}), "ttl");
   ExpectInvalid(Touch({.ttl = kTtlMax + milliseconds(1)}), "ttl");
   ExpectInvalid(Increment({.ttl = milliseconds(-1)}), "ttl");
@@ -258,7 +204,8 @@ TEST_F(ExpiryCallTest, WhatMakesNoSenseIsNotSent) {
                 "operations[1].condition");
   ExpectInvalid(atomic({.kind = Kind::kGet, .key = "k", .condition = Condition::IfPresent()}),
                 "operations[1].condition");
-  EXPECT_EQ(CheckOperationFields({.kind = Kind::kGet}, Condition::IfAbsent()), absl::OkStatus());
+  ExpectInvalid(atomic({.kind = Kind::kGet, .key = "k", .condition = Condition::IfAbsent()}),
+                "operations[1].condition");
   ExpectInvalid(atomic({.kind = Kind::kDelete, .key = "k", .ttl = seconds(1)}),
                 "operations[1].ttl");
   ExpectInvalid(atomic({.kind = Kind::kCheck,
@@ -298,7 +245,7 @@ TEST_F(ExpiryCallTest, AnAbsentKeyFailsABatchThatTouchesItAndNotOneThatGetsIt) {
   EXPECT_EQ(Batch(touching, {.atomic = true}).reason, Reason::kKeyNotFound);
 }
 
-TEST_F(ExpiryCallTest, TouchesThatWereTooMuchGoOnUnderTheirIdsAndMarked) {
+TEST_F(ExpiryCallTest, TouchesThatWereTooMuchGoOnUnderTheirIds) {
   step_ = [](int i) {
     return i == 0 ? absl::OkStatus() : JudgedAs(kv::v1::REASON_ANSWER_TOO_LARGE);
   };
@@ -307,14 +254,13 @@ TEST_F(ExpiryCallTest, TouchesThatWereTooMuchGoOnUnderTheirIdsAndMarked) {
   EXPECT_TRUE(result.ok()) << result;
   ASSERT_EQ(transport_.batches.size(), 3u);
   const kv::v1::BatchRequest& second = transport_.batches[1].request;
-  EXPECT_EQ(second.header().fence(), kMarkOfTwelve);
   EXPECT_EQ(second.operations(0).touch().key(), "b");
   EXPECT_FALSE(second.operations(0).touch().has_ttl_ms());
   EXPECT_EQ(second.operations(0).sequence(),
             transport_.batches[0].request.operations(1).sequence());
 }
 
-TEST_F(ExpiryCallTest, ValuesOfConditionsSplitABatchAndEveryPartIsMarked) {
+TEST_F(ExpiryCallTest, ValuesOfConditionsSplitABatch) {
   const Condition half = Condition::IfValue(std::string(kBatchBytesMax / 2, 'v'));
   const Condition whole = Condition::IfValue(std::string(kBatchBytesMax, 'v'));
   const BatchResult result =
@@ -326,13 +272,10 @@ TEST_F(ExpiryCallTest, ValuesOfConditionsSplitABatchAndEveryPartIsMarked) {
                 .PutWithTtl("e", std::string(kBatchBytesMax, 'v'), seconds(3)));
   EXPECT_TRUE(result.ok()) << result;
   ASSERT_EQ(transport_.batches.size(), 2u);
-  EXPECT_EQ(transport_.batches[0].request.header().fence(), kMarkOfTwelve);
-  EXPECT_EQ(transport_.batches[1].request.header().fence(), kMarkOfTwelve);
-  EXPECT_EQ(deletes_.at(0).header().fence(), kMarkOfTwelve);
+  EXPECT_EQ(deletes_.at(0).key(), "c");
   EXPECT_EQ(touches_.at(0).ttl_ms(), 2000u);
   EXPECT_EQ(touches_.at(0).condition().if_value().size(), kBatchBytesMax);
   EXPECT_EQ(puts_.at(0).ttl_ms(), 3000u);
-  EXPECT_EQ(puts_.at(0).header().fence(), kMarkOfTwelve);
 }
 
 TEST_F(ExpiryCallTest, ValuesOfConditionsCountAsBytesInFlight) {

@@ -37,11 +37,6 @@ std::string WrongWithCondition(BatchOperation::Kind kind, const Condition& condi
     case BatchOperation::Kind::kTouch:
       return condition.if_absent ? "if_absent has no meaning for a touch" : "";
     case BatchOperation::Kind::kGet:
-      // Released programs may pass if_absent or if_version, which a get ignores without harm.
-      if (!condition.if_present && !condition.if_value) {
-        break;
-      }
-      [[fallthrough]];
     case BatchOperation::Kind::kIncrement:
       return !named.empty()
                  ? "is not allowed on a get or an increment; add a check to an atomic batch instead"

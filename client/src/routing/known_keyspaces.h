@@ -25,7 +25,7 @@ using KeyspaceNames = std::set<std::string>;
 
 // Caches the keyspaces that a client uses. They are fetched at different epochs, so each entry,
 // even a negative one, records its epoch. A lagging node thus cannot resurrect a dropped keyspace.
-// Only requested keyspaces use memory, unless a node of an older version sent all of them.
+// Only requested keyspaces use memory, unless the program has read the whole cluster state.
 //
 // It is a plain value, owned by the router.
 class KnownKeyspaces {

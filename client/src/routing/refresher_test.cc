@@ -76,7 +76,7 @@ class RefresherTest : public testing::Test {
     kv::v1::GetClusterStateResponse state;
     state.set_cluster_id(ClusterAt(address));
     state.set_epoch(epoch_);
-    state.set_named_only(request.named_only() && !released_);
+    state.set_named_only(request.named_only());
     state.set_unchanged(request.known_epoch() >= epoch_);
     if (state.unchanged()) {
       return state;
@@ -86,7 +86,6 @@ class RefresherTest : public testing::Test {
         auto* node = state.add_nodes();
         node->set_node_id(static_cast<uint64_t>(state.nodes_size()));
         node->set_address(node_address);
-        node->set_feature_level(state.nodes_size() == 2 ? level_of_n2_ : 11);
       }
     }
     const auto& names = request.keyspaces();
@@ -147,11 +146,9 @@ class RefresherTest : public testing::Test {
   MonotonicTime down_until_{};  // no node takes questions about the state
   std::set<std::string> keyspaces_ = {"a", "b", "c"};
   uint64_t epoch_ = 3;
-  uint64_t group_ = 1;     // of each partition
-  bool released_ = false;  // nodes of the first version, which know no names
+  uint64_t group_ = 1;  // of each partition
   Duration after_ = milliseconds(1);
   bool short_lived_ = false;
-  uint32_t level_of_n2_ = 11;
 
   std::vector<kv::v1::GetClusterStateRequest> asked_;
   std::vector<kv::v1::GetRequest> gets_;
@@ -246,8 +243,7 @@ TEST_F(RefresherTest, AShortLivedClientIsToldOfAbsentKeyspaces) {
 TEST_F(RefresherTest, AShortLivedClientRoutesAtOnceWherePassingOnWouldNotDo) {
   short_lived_ = true;
   for (const ReadOptions& options :
-       {ReadOptions{.timeout = seconds(1)}, ReadOptions{.read = ReadMode::kAny}, ReadOptions()}) {
-    level_of_n2_ = gets_.size() == 2 ? 10 : 11;
+       {ReadOptions{.timeout = seconds(1)}, ReadOptions{.read = ReadMode::kAny}}) {
     Begin({"n1"});
     const GetResult got = Get({"a"}, options)[0];
     EXPECT_TRUE(got.ok());
@@ -390,8 +386,8 @@ TEST_F(RefresherTest, AKeyspaceThatWasDroppedAndMadeAnewIsFound) {
   EXPECT_TRUE(Get({"a"})[0].ok());
 }
 
-TEST_F(RefresherTest, ANodeOfTheFirstVersionTellsOfAllAtOnce) {
-  released_ = true;
+TEST_F(RefresherTest, TheWholeStateTellsOfAllKeyspacesAtOnce) {
+  EXPECT_TRUE(State().ok());
   for (const char* const name : {"a", "b", "c"}) {
     EXPECT_TRUE(Get({name})[0].ok()) << name;
   }

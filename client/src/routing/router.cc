@@ -24,15 +24,6 @@ constexpr size_t kOthersMax = 3;
 constexpr uint64_t kReadsPerExploration = 32;
 // What a new round trip weighs against the earlier ones.
 constexpr int kRoundTripsSmoothed = 8;
-// From this feature level on, nodes forward unrouted requests that they cannot serve.
-constexpr uint32_t kLevelThatPassesOn = 11;
-
-bool AnyNodeServes(const kv::v1::GetClusterStateResponse& state) {
-  return state.nodes_size() == 1 ||
-         std::all_of(state.nodes().begin(), state.nodes().end(), [](const kv::v1::Node& node) {
-           return node.removed() || node.feature_level() >= kLevelThatPassesOn;
-         });
-}
 
 // Returns 0 for a malformed cluster id.
 uint64_t ClusterNumber(std::string_view cluster_id) {
@@ -232,7 +223,7 @@ std::optional<Target> Router::PickAny(const Tried& tried, MonotonicTime now, uin
 
 std::optional<Target> Router::PickForwarder(MonotonicTime now, Route* route) const {
   MutexLock lock(&mutex_);
-  if (!nodes_forward_ || state_from_.empty() || Doubtful(state_from_, now)) {
+  if (state_from_.empty() || Doubtful(state_from_, now)) {
     return std::nullopt;
   }
   route->cluster = cluster_;
@@ -260,7 +251,6 @@ absl::Status Router::Install(const kv::v1::GetClusterStateResponse& state,
     cluster_id_ = state.cluster_id();
     cluster_ = ClusterNumber(cluster_id_);
     epoch_ = state.epoch();
-    nodes_forward_ = AnyNodeServes(state);
     distances_.SetNodes(state);
     addresses_.clear();
     undrained_.clear();

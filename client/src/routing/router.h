@@ -93,7 +93,7 @@ class Router {
   [[nodiscard]] std::optional<Target> PickAny(const Tried& tried, MonotonicTime now,
                                               uint64_t turn) const;
   // Returns a node to forward an unrouted request: the one that last sent the state, and so is
-  // alive. Returns nullopt if it has been silent since, or if some nodes are too old to forward.
+  // alive. Returns nullopt if it has been silent since.
   [[nodiscard]] std::optional<Target> PickForwarder(MonotonicTime now, Route* route) const;
   void NoteStateFrom(const std::string& address);
 
@@ -175,7 +175,6 @@ class Router {
   uint64_t epoch_ ABSL_GUARDED_BY(mutex_) = 0;
   std::map<uint64_t, std::string> addresses_ ABSL_GUARDED_BY(mutex_);
   std::vector<uint64_t> undrained_ ABSL_GUARDED_BY(mutex_);
-  bool nodes_forward_ ABSL_GUARDED_BY(mutex_) = false;  // all nodes forward unrouted requests
   std::string state_from_ ABSL_GUARDED_BY(mutex_);
   KnownKeyspaces keyspaces_ ABSL_GUARDED_BY(mutex_);
   std::map<uint64_t, uint64_t> leaders_ ABSL_GUARDED_BY(mutex_);

@@ -15,8 +15,6 @@ namespace {
 constexpr size_t kOperationsMax = 1024;
 constexpr size_t kMessageBytes = size_t{1} << 20;
 constexpr Duration kOpenAgain = std::chrono::milliseconds(100);
-// A node of an earlier version may be replaced by one that knows pipelines.
-constexpr Duration kAskOldNodeAgain = std::chrono::seconds(30);
 constexpr Duration kAlarmSlack = std::chrono::milliseconds(1);
 
 size_t ValueBytesIn(const kv::v1::PipelineOperation& operation) {
@@ -197,8 +195,7 @@ void GrpcPipeline::OnFinished(bool /*ok*/) {
   absl::Status status = StatusOfCall(stream_->status);
   {
     MutexLock lock(&mutex_);
-    const bool is_old = absl::IsUnimplemented(status);
-    open_again_ = clock_->Now() + (is_old ? kAskOldNodeAgain : kOpenAgain);
+    open_again_ = clock_->Now() + kOpenAgain;
     state_ = State::kNone;
     stream_.reset();
     waiting_.clear();

@@ -29,7 +29,7 @@ namespace quorate::client {
 // during one Burst (for example, by the handlers of one response message). Very many are split.
 //
 // IsOpen starts a stream if the channel is connected, but the stream is used only after the node's
-// first message. If a node is unreachable or lacks pipelines, no operation is lost: the stream
+// first message. If a node is unreachable or refuses the stream, no operation is lost: the stream
 // never opens, and operations use unary calls.
 //
 // Thread-safe. Events run on the completion queue's threads, and pending ones keep it alive.

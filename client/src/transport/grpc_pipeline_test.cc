@@ -8,7 +8,6 @@
 #include <map>
 #include <optional>
 
-#include "client/src/calls/feature_gate.h"
 #include "client/src/transport/grpc_transport.h"
 #include "common/clock.h"
 #include "common/event_loop.h"
@@ -34,8 +33,8 @@ class PipeliningService final : public kv::v1::KeyValue::Service {
   }
 
   grpc::Status Pipeline(grpc::ServerContext* /*context*/, ServerStream* stream) override {
-    if (knows_no_pipelines) {
-      return {grpc::StatusCode::UNIMPLEMENTED, "unknown method"};
+    if (refuses_streams) {
+      return {grpc::StatusCode::RESOURCE_EXHAUSTED, "too many streams"};
     }
     ++streams;
     stream->Write({});
@@ -77,7 +76,7 @@ class PipeliningService final : public kv::v1::KeyValue::Service {
     return grpc::Status::OK;
   }
 
-  std::atomic<bool> knows_no_pipelines{false};
+  std::atomic<bool> refuses_streams{false};
   std::atomic<int> streams{0};
   std::atomic<int> messages{0};
   std::atomic<int> operations{0};
@@ -154,8 +153,6 @@ TEST_F(GrpcPipelineTest, CarriesTouchesUnlessTheirConditionIsLarge) {
   EXPECT_EQ(touch(1), absl::OkStatus());
   const absl::Status alone = touch(size_t{1} << 20);
   EXPECT_TRUE(absl::IsUnimplemented(alone)) << alone;
-  EXPECT_EQ(OutcomeOf(WithUpgradeAdvice(RequiredFeature::kTouchCall, alone)),
-            kv::v1::OUTCOME_NOT_DONE);
 }
 
 TEST_F(GrpcPipelineTest, CarriesAnswersAndTypedErrorsOnceItIsOpen) {
@@ -172,8 +169,8 @@ TEST_F(GrpcPipelineTest, CarriesAnswersAndTypedErrorsOnceItIsOpen) {
   EXPECT_EQ(service_.streams, 1);
 }
 
-TEST_F(GrpcPipelineTest, ANodeThatKnowsNoneIsAskedByCallsAndLosesNothing) {
-  service_.knows_no_pipelines = true;
+TEST_F(GrpcPipelineTest, ANodeThatRefusesStreamsIsAskedByCallsAndLosesNothing) {
+  service_.refuses_streams = true;
   while (IsNeverSent(Get("k").status())) {
   }
   for (int i = 0; i < 200; ++i) {

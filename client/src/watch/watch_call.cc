@@ -98,9 +98,6 @@ std::string_view RoutedAs(const kv::v1::WatchRequest& request) {
 }
 
 Decision DecideForWatch(const AttemptEnd& end, const absl::Status& status) {
-  if (end.reason == kv::v1::REASON_UNSPECIFIED && absl::IsUnimplemented(status)) {
-    return {.action = Action::kElsewhere};
-  }
   // A node whose buffers are full breaks streams off. gRPC has the same code for a message that is
   // too large, which would be so again.
   if (end.reason == kv::v1::REASON_UNSPECIFIED && absl::IsResourceExhausted(status) &&
@@ -319,13 +316,6 @@ void WatchCall::OnRefreshed(const absl::Status& status) {
 }
 
 void WatchCall::NextRound() {
-  // After a first response, the cluster is known to have the feature level.
-  if (met_older_node_ && !was_served_) {
-    EndRefused(MakeError(kv::v1::REASON_NOT_AVAILABLE_YET, kv::v1::OUTCOME_NOT_DONE,
-                         "a watch needs feature level 13, which not all nodes have yet: upgrade "
-                         "the nodes"));
-    return;
-  }
   tried_.clear();
   parts_->refresher->Refresh(request_.header().keyspace(), parts_->clock->Now() + kWatchSilenceMax,
                              [](const absl::Status&) {});
@@ -364,7 +354,6 @@ void WatchCall::OnAnswer(absl::StatusOr<kv::v1::WatchResponse> answer) {
     if (Route route; FindRoute(&route) == Router::Lookup::kFound) {
       parts_->refresher->Probe(route, current_.node_id, now);
     }
-    was_served_ = true;
   }
   if (!stalled) {
     current_.stalled_since.reset();
@@ -403,7 +392,6 @@ void WatchCall::OnFailure(const absl::Status& status) {
   if (MayBeWrongNode(status, current_.address)) {
     parts_->transport->Reconnect(current_.address);
   }
-  met_older_node_ = met_older_node_ || absl::IsUnimplemented(status);
   AbandonStream(status);
   if (decision.refresh) {
     Refresh();

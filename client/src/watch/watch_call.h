@@ -103,12 +103,10 @@ class WatchCall final : public std::enable_shared_from_this<WatchCall> {
   uint64_t wait_ = 0;    // the number of finished waits
   uint64_t ticket_ = 0;  // the current wait; a pending Next always has one, for Close to find
   int attempts_ = 0;
-  bool was_served_ = false;
 
   Tried tried_;
   int round_ = 0;
   int keyspace_lookups_ = 0;
-  bool met_older_node_ = false;  // in this round
   MonotonicTime left_at_{};      // when the last stream was abandoned
   absl::Status failure_status_;  // OK if nothing has failed yet
   Reason failure_reason_ = Reason::kUnreachable;

@@ -293,15 +293,6 @@ TEST_F(WatchCallTest, BelievesThatThereIsNoSuchKeyspaceOnlyWhenTheClusterSaysSo)
   EXPECT_EQ(updates_.back().reason, Reason::kKeyspaceNotFound);
 }
 
-TEST_F(WatchCallTest, IsNotAvailableYetWhenAllNodesAreOlder) {
-  transport_.watch = [](TestLine& opened) { opened.Say(absl::UnimplementedError("")); };
-  Follow();
-  ASSERT_TRUE(AwaitEnd());
-  EXPECT_EQ(transport_.lines.size(), 4u);
-  EXPECT_EQ(updates_.back().reason, Reason::kNotAvailableYet);
-  EXPECT_THAT(PrintedText(updates_.back()), HasSubstr("feature level 13"));
-}
-
 TEST_F(WatchCallTest, AnswersThatComeAtOnceDoNotNest) {
   constexpr size_t kMessages = 20'000;
   transport_.watch = [](TestLine& opened) { opened.waiting.assign(kMessages, Told("t")); };
@@ -412,7 +403,7 @@ TEST_F(WatchCallTest, ACallbackMayDestroyItsSubscription) {
   EXPECT_TRUE(line().closed);
 }
 
-TEST_F(WatchCallTest, TheKnobIsNamedToNodesOnlyWhereItIsOrShallBeOn) {
+TEST_F(WatchCallTest, TheKnobIsSentIfItIsValidAndStaysUnlessItIsNamed) {
   std::vector<int64_t> sent;
   const auto note = [&](const kv::v1::KeyspacePolicy& policy) {
     sent.push_back(policy.has_changes_ms() ? static_cast<int64_t>(policy.changes_ms()) : -1);
@@ -437,22 +428,7 @@ TEST_F(WatchCallTest, TheKnobIsNamedToNodesOnlyWhereItIsOrShallBeOn) {
   state_.mutable_keyspaces(0)->mutable_policy()->set_changes_ms(5000);
   alter({.replicas = 5});
   alter({.changes = seconds(0)});
-  EXPECT_THAT(sent, ElementsAre(-1, 2000, -1, 5000, 0));
-}
-
-TEST_F(WatchCallTest, AnOlderNodesRefusalOfTheKnobAdvisesToUpgrade) {
-  transport_.create = [](const std::string&, const kv::v1::CreateKeyspaceRequest&) {
-    kv::v1::ErrorDetail detail;
-    detail.set_reason(kv::v1::REASON_NOT_AVAILABLE_YET);
-    detail.set_outcome(kv::v1::OUTCOME_NOT_DONE);
-    detail.set_field("policy");
-    return Behaviour<kv::v1::CreateKeyspaceResponse>{.answer = MakeError(detail, "unknown")};
-  };
-  std::string told;
-  core_->CreateKeyspace("new", {.ttl = hours(1), .changes = hours(1)}, {},
-                        [&](const CreateKeyspaceResult& result) { told = PrintedText(result); });
-  time_.RunFor(seconds(1));
-  EXPECT_THAT(told, HasSubstr("changes needs feature level 13"));
+  EXPECT_THAT(sent, ElementsAre(0, 2000, 0, 5000, 0));
 }
 
 TEST(ExplainChangesTest, SaysHowFarBackAWatchGoesAndThePrice) {
