@@ -159,15 +159,7 @@ export class IndependentBatch {
         [failure.text, failure.detail.field] = [renumber(failure.text), renumber(failure.detail.field)];
       throw failure;
     });
-    const expired = new Map<string, Failure | undefined>();
-    for (const [at, item] of sent.entries()) {
-      this.#take(item, response.results[at] as BatchResult);
-      if (!item.result && needsNewId(item)) {
-        expired.set(item.name, item.failure);
-      } else if (!item.operation.writes && expired.has(item.name)) {
-        [item.result, item.failure] = [undefined, expired.get(item.name)]; // a node before 0.4.0 has run it
-      }
-    }
+    for (const [at, item] of sent.entries()) this.#take(item, response.results[at] as BatchResult);
     this.#throwWhatIsLeft(sent.length);
   }
 

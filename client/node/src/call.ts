@@ -30,7 +30,6 @@ export interface CallSpec extends CallOptions {
   /** How many sequence numbers it needs. */
   ids?: number;
   size?: number;
-  featureLevel?: number;
   /** It may renew or release a lock, so the retry budget does not delay it. */
   isUrgent?: boolean;
   /** It fetches `keyspaceInfo` anew. */
@@ -230,10 +229,8 @@ export class Call {
   }
 
   #header(patience: number, hasAnswered: boolean): Fields {
-    const { featureLevel } = this.spec;
     const header: Fields = { keyspace: this.keyspace, cluster: this.cluster.id };
     if (this.needsKeyspace) this.#prepareWrite(header);
-    if (featureLevel) header.fence = { low: featureLevel, high: 1 << 31 };
     // An attempt that cannot be repeated is never abandoned. Nor is one at a node that has just answered: that node
     // keeps to timeout_ms, so a longer wait is for a slow link, and another attempt would begin from nothing.
     const left = Math.min(Math.max(this.deadline - now(), 1), NODE_MS_MAX);

@@ -71,7 +71,7 @@ export class Failure {
     const unsent =
       code === Code.UNIMPLEMENTED || (code === Code.UNAVAILABLE && details.startsWith("No connection established"));
     const detail = Buffer.isBuffer(trailer) ? detailIn(trailer) : null;
-    const advice = code === Code.UNIMPLEMENTED && !detail ? "; if the address is right, upgrade the nodes" : "";
+    const advice = code === Code.UNIMPLEMENTED && !detail ? "; is this a node's port for clients?" : "";
     const text = `node ${address}: ${details.replace(/\s*Resolution note: $/, "")}${advice}`;
     return new Failure(code, text, { detail, sent: !unsent });
   }

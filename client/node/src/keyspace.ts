@@ -29,7 +29,6 @@ import type { Session } from "./session";
 import { now } from "./waiting";
 import { Watch, type WatchOptions } from "./watch";
 
-const FEATURE_LEVEL_OF_REVERSE = 15;
 const STALENESS_MS_MAX = 3_600_000;
 const PAGE_LIMIT_DEFAULT = 100;
 const SCAN_OPTIONS = [...RANGE_OPTIONS, "limit", "reverse", "signal"];
@@ -334,7 +333,7 @@ export class Keyspace {
     this.refuseSession("a scan");
     const [range, reverse, signal] = [intersected(rangeOf(options)), Boolean(options.reverse), this.#signal(options)];
     const request: Fields = { ...range, reverse, page_token: token, single_page: true };
-    const spec = { keyspace: this.name, featureLevel: reverse ? FEATURE_LEVEL_OF_REVERSE : 0, signal };
+    const spec = { keyspace: this.name, signal };
     for (let left = limit; left > 0;) {
       const call = new Call(this.#cluster, Math.min(this.timeoutMs, end - now()), spec);
       request.limit = left === Infinity ? 0 : left;
@@ -363,7 +362,6 @@ export class Keyspace {
       signal,
       ids: listed.length,
       size: listed.reduce((sum, each) => sum + each.size, 0),
-      featureLevel: listed.reduce((level, each) => Math.max(level, each.featureLevel), 0),
     });
     const repeat = (again: string): Promise<T> => this.#batch(listed, convert, undefined, { atomic, requestId: again });
     if (!atomic) {
@@ -388,7 +386,7 @@ export class Keyspace {
     signal: AbortSignal | undefined,
     requestId?: string | null,
   ): Promise<T> {
-    const { kind, writes, size, featureLevel } = operation;
+    const { kind, writes, size } = operation;
     if (kind === "check") throw new TypeError("a check belongs in an atomic batch or a transaction");
     const call = new Call(this.#cluster, this.timeoutMs, {
       keyspace: this.name,
@@ -397,7 +395,6 @@ export class Keyspace {
       requestId,
       signal,
       size,
-      featureLevel,
     });
     const { session } = this.#options;
     const attempt = async (header: Fields): Promise<T> => {

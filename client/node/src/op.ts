@@ -26,13 +26,10 @@ export interface Operation {
   readonly key: Buffer;
   readonly writes: boolean;
   readonly size: number;
-  /** Older nodes would ignore a part of it. */
-  readonly featureLevel: number;
   /** Those of its request. */
   readonly fields: Record<string, unknown>;
 }
 
-const FEATURE_LEVEL_OF_EXPIRY = 12;
 const TTL_MS_MAX = 3_155_760_000_000;
 const CONDITIONS = ["ifAbsent", "ifPresent", "ifVersion", "ifValue"];
 const PUT_OPTIONS = [...CONDITIONS, "ttlMs", "context"];
@@ -47,10 +44,10 @@ export function checkOptions(options: object, known: readonly string[]): void {
   }
 }
 
-/** For calls that took no options in 0.3.0. They ignore other arguments, such as those that forEach passes. */
-export function signalIn(options?: CallOptions): AbortSignal | undefined {
-  checkSignal(options);
-  return options?.signal;
+/** For calls that have no other option. */
+export function signalIn(options: CallOptions = {}): AbortSignal | undefined {
+  checkOptions(options, ["signal"]);
+  return options.signal;
 }
 
 export function definedIn<Options extends object>(options: Options): Options {
@@ -142,13 +139,11 @@ function operation(kind: Operation["kind"], name: Data, fields: Fields, options:
   if (options.ttlMs !== undefined) fields.ttl_ms = toMs("ttlMs", options.ttlMs);
   if (options.context !== undefined) fields.context = toBytes("context", options.context);
   const length = (bytes: unknown): number => (bytes as Buffer | undefined)?.length ?? 0;
-  const isNewer = kind === "touch" || kind === "check" || fields.ttl_ms || condition?.if_present || condition?.if_value;
   return {
     kind,
     key,
     writes: kind !== "get" && kind !== "check",
     size: key.length + length(fields.value) + length(condition?.if_value),
-    featureLevel: isNewer ? FEATURE_LEVEL_OF_EXPIRY : 0,
     fields,
   };
 }

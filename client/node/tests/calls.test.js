@@ -33,9 +33,10 @@ testKeys("a wrong argument is named", async (keys, client) => {
   await assert.rejects(keys.getMany([...Array(1030).keys(), ""]), /operations\[1030\]/);
 });
 
-testKeys("a call that took no options in 0.3.0 ignores other arguments", async (_, client) => {
-  for (const extra of [0, "absent", null, { ifExists: true }])
-    assert.equal(await client.dropKeyspace("absent", extra), false);
+testKeys("a call whose only option is the signal refuses others", async (_, client) => {
+  for (const wrong of [0, "absent", null, { ifExists: true }])
+    await assert.rejects(client.dropKeyspace("absent", wrong), TypeError);
+  assert.equal(await client.dropKeyspace("absent"), false);
 });
 
 testKeys("values may be JSON or binary", async (keys, client) => {

@@ -220,7 +220,7 @@ testKeys("an expired write repeats later gets, and ends no other retry", async (
   onBatchAnswer(context, keys, ({ results }) => {
     for (const [at, change] of (changes.shift() ?? []).entries()) Object.assign(results[at], change);
   });
-  changes.push([tooLarge, expired, { value: Buffer.from("old") }]); // as an older node answers
+  changes.push([tooLarge, expired, { ...expired, value: Buffer.from("old") }]);
   assert.equal(String((await keys.batch([op.get("x"), op.put("a", "new"), op.get("a")]))[2].value), "new");
   changes.push([expired, lost], [expired], [expired]);
   const { results } = await errorOf(keys.batch([op.put("a", "1"), ...Array(1024).fill(op.increment("b", 1))]));

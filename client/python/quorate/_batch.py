@@ -154,13 +154,8 @@ class IndependentBatch:
                 if self._call.is_repeatable and failure.is_transient:
                     self._end_overtaken_gets()
                 raise
-            expired: dict[bytes, Failure | None] = {}
             for item, answer in zip(self._open, response.results, strict=True):
                 self._take(item, answer)
-                if item.result is None and item.needs_new_id:
-                    expired[item.operation.key] = item.failure
-                elif not item.operation.writes and item.operation.key in expired:  # a node before 0.4.0 has run it
-                    item.result, item.failure = None, expired[item.operation.key]
             self._raise_what_is_left()
 
     def _take(self, item: _Item, answer: Any) -> None:

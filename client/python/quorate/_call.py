@@ -33,7 +33,6 @@ _BACKOFF_SECONDS, _BACKOFF_DOUBLINGS_MAX = 0.02, 3
 _MISSING_KEYSPACE_RETRIES = 3
 _ID_RENEWALS_MAX = 3
 _REQUEST_BYTES_MAX = 19 << 20
-_FEATURE_LEVEL_MARK = 1 << 63
 
 
 def backoff(failures: int) -> float:
@@ -64,7 +63,7 @@ class Call:
     """One task uses it, but for `cancel`."""
 
     def __init__(self, cluster: Cluster, timeout: float, keyspace: str = "", *, writes: bool = False,
-                 request_id: str | None = None, ids: int = 1, size: int = 0, feature_level: int = 0) -> None:
+                 request_id: str | None = None, ids: int = 1, size: int = 0) -> None:
         cluster.enter()
         self.cluster, self.keyspace, self.writes = cluster, keyspace, writes
         self.deadline = now() + timeout
@@ -77,7 +76,7 @@ class Call:
         self.keyspace_info: KeyspaceInfo | None = None
         self.seconds = 0.0  # for the current attempt
         self.failure: Failure | None = None  # the one that explains most
-        self._ids, self._size, self._feature_level = ids, size, feature_level
+        self._ids, self._size = ids, size
         self._failures = self._timeouts = self._renewals = self._misses = 0
         self._is_cancelled = False
         self._tried: set[Node] = set()
@@ -163,8 +162,6 @@ class Call:
         header: dict[str, Any] = {"keyspace": self.keyspace, "cluster": self.cluster.id}
         if self.needs_keyspace:
             self._prepare_write(header)
-        if self._feature_level:
-            header["fence"] = _FEATURE_LEVEL_MARK + self._feature_level
         # An attempt that cannot be repeated is never abandoned. Nor is one at a node that has just answered: that node
         # keeps to timeout_ms, so a longer wait is for a slow link, and another attempt would begin from nothing.
         left = min(max(self.deadline - now(), 0.001), _NODE_SECONDS_MAX)

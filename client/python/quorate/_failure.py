@@ -40,7 +40,7 @@ class Failure(Exception):
                     detail = _detail_in(value)
         # gRPC has no other way to say that it had no connection. Another wording only makes more writes unknown.
         unsent = code == UNIMPLEMENTED or (code == UNAVAILABLE and text.startswith("failed to connect to all addr"))
-        advice = "; if the address is right, upgrade the nodes" if code == UNIMPLEMENTED and detail is None else ""
+        advice = "; is this a node's port for clients?" if code == UNIMPLEMENTED and detail is None else ""
         return cls(code, f"node {address}: {text}{advice}", detail, sent=not unsent)
 
     @classmethod

@@ -264,8 +264,7 @@ class Keyspace:
 
     def _batch_call(self, operations: list[Operation], timeout: float, request_id: str | None) -> Call:
         return Call(self._cluster, timeout, self.name, writes=any(each.writes for each in operations),
-                    request_id=request_id, ids=len(operations), size=sum(each.size for each in operations),
-                    feature_level=max(each.feature_level for each in operations))
+                    request_id=request_id, ids=len(operations), size=sum(each.size for each in operations))
 
     def _repeat_of(self, operation: Operation) -> Repeat:
         return lambda again: self.execute(operation, again)
@@ -285,7 +284,7 @@ class Keyspace:
         if operation.kind not in _METHODS:
             raise ValueError("a check belongs in an atomic batch or a transaction")
         call = Call(self._cluster, self._timeout, self.name, writes=operation.writes, request_id=request_id,
-                    size=operation.size, feature_level=operation.feature_level)
+                    size=operation.size)
         call.is_urgent = operation.kind in ("touch", "delete")
         open_calls = self._cluster.open_calls
         open_calls.add(call)

@@ -10,8 +10,6 @@ from ._errors import NotDoneError
 from ._results import Entry
 from .op import Data
 
-_FEATURE_LEVEL_OF_REVERSE = 15
-
 
 def range_of(**bounds: Data) -> dict[str, Any]:
     return {name: op.to_bytes(name, bound) for name, bound in bounds.items()}
@@ -47,8 +45,7 @@ class Scan:
 
     async def read(self, limit: int, timeout: float) -> list[Entry]:
         """Returns what one request gives. A limit of 0 is none."""
-        call = Call(self._cluster, timeout, self._keyspace,
-                    feature_level=_FEATURE_LEVEL_OF_REVERSE if self._request.get("reverse") else 0)
+        call = Call(self._cluster, timeout, self._keyspace)
         request = self._request | {"single_page": True, "limit": limit, "page_token": self._token}
         page = await call.run(lambda header: call.node.call(
             "KeyValue.Scan", {"header": header | self._header, **request}, call.seconds))

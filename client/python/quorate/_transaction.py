@@ -161,7 +161,7 @@ class Transaction:
                 checks.append((where[0], step))
                 continue
             if write is not None and (write.kind == "put" or read.existed):
-                step = Operation(write.kind, write.key, write.fields | step.fields, write.size, write.feature_level)
+                step = Operation(write.kind, write.key, write.fields | step.fields, write.size)
             steps[where] = step
         return [(keyspace, operation) for (keyspace, _), operation in steps.items()] + checks
 

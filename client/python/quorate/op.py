@@ -15,7 +15,6 @@ Seconds = float | datetime.timedelta
 
 NEVER = math.inf  # as a ttl: the key stays, whatever the keyspace's ttl
 
-_FEATURE_LEVEL_OF_EXPIRY = 12
 _TTL_SECONDS_MAX = 3_155_760_000
 
 
@@ -34,7 +33,6 @@ class Operation:
     key: bytes
     fields: dict[str, Any]  # of its request
     size: int
-    feature_level: int  # older nodes would ignore a part of it
 
     @property
     def writes(self) -> bool:
@@ -122,9 +120,8 @@ def _operation(kind: str, key: Data, fields: dict[str, Any], condition: dict[str
         fields["condition"] = condition
     if ttl is not None:
         fields["ttl_ms"] = to_ms("ttl", ttl)
-    is_newer = kind in ("touch", "check") or fields.get("ttl_ms") or condition.keys() & {"if_present", "if_value"}
     size = len(fields["key"]) + len(fields.get("value", b"")) + len(condition.get("if_value", b""))
-    return Operation(kind, fields["key"], fields, size, _FEATURE_LEVEL_OF_EXPIRY if is_newer else 0)
+    return Operation(kind, fields["key"], fields, size)
 
 
 def get(key: Data) -> Operation:

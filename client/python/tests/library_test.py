@@ -127,8 +127,8 @@ class LibraryTest(KeyspaceTest):
             results = self.keys.batch([op.increment("{t}n"), op.get("{t}n")])
         self.assertEqual((results[0].number, results[1].value, ids.call_count), (1, b"1", 2))
 
-    def batch_with_expired_write(self, operations, last_code, last_outcome=0):
-        """Changes the first answer as an older node might give it."""
+    def batch_with_expired_write(self, operations, last_code, last_outcome=0, last_reason=0):
+        """Changes the first answer: a get did not fit, a write has expired, and the last operation fails."""
         node = self.keys._inner._cluster.current
         call, answers = node.call, []
 
@@ -138,14 +138,16 @@ class LibraryTest(KeyspaceTest):
                 answers.extend(response.results)
                 for answer, reason in zip(answers, (ANSWER_TOO_LARGE, REQUEST_ID_EXPIRED)):
                     answer.code, answer.error.reason = 9, reason
-                answers[2].code, answers[2].value, answers[2].error.outcome = last_code, b"old", last_outcome
+                answers[2].code, answers[2].value = last_code, b"old"
+                answers[2].error.outcome, answers[2].error.reason = last_outcome, last_reason
             return response
 
         with unittest.mock.patch.object(node, "call", changed):
             return self.keys.batch([op.get("x"), *operations])[1:]
 
     def test_a_get_is_repeated_with_the_expired_write_before_it(self):
-        self.assertEqual(self.batch_with_expired_write([op.put("a", "new"), op.get("a")], 0)[1].value, b"new")
+        results = self.batch_with_expired_write([op.put("a", "new"), op.get("a")], 9, NOT_DONE, REQUEST_ID_EXPIRED)
+        self.assertEqual(results[1].value, b"new")
 
     def test_an_expired_write_does_not_end_the_retries_of_another(self):
         self.assertEqual(self.batch_with_expired_write([op.put("a", "1"), op.increment("b")], 14)[1].number, 1)
