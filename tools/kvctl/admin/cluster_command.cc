@@ -138,7 +138,7 @@ void ExplainRecovery(Context& context, const NodeStatuses& nodes, const Recovery
   }
   if (!recovery.unexamined.empty()) {
     context.Remark(fmt::format(
-        "Not examined, and possibly lost: {}. Nodes up to 0.3.0 recover no hidden keyspace.",
+        "Not examined, since a node does not know them: {}. They may have been erased meanwhile.",
         fmt::join(recovery.unexamined, ", ")));
   }
   if (!Acts(recovery) && recovery.losses.empty()) {

@@ -195,7 +195,7 @@ class DisasterRecovery {
   bool FindLostGroups(const client::KeyspaceInfo& keyspace) {
     const std::vector<client::Node> answering = NodesThatAnswer(nodes_);
     ReplicaStatuses answers = AskReplicasAwake(link_, answering, keyspace, keyspace.partitions);
-    // It was erased meanwhile, or a node runs a version that lists no hidden keyspace.
+    // It was erased meanwhile, or a node has not heard of it yet.
     if (nodes_.hidden.contains(keyspace.name) && std::ranges::any_of(answers, [](const auto& each) {
           return each.second.reason == client::Reason::kKeyspaceNotFound;
         })) {

@@ -198,10 +198,7 @@ absl::Status RunKeyspaceResize(Context& context, client::Client* client, const A
                : context.Check(result);
   }
   client::KeyspaceInfo keyspace = client::KeyspaceOf(result.response.keyspace());
-  client::Policy from = result.response.has_policy_before()
-                            ? client::PolicyOf(result.response.policy_before())
-                            : keyspace.policy;
-  from.replicas = result.response.replicas_before();
+  const client::Policy from = client::PolicyOf(result.response.policy_before());
   if (flags.wait && !flags.dry_run) {
     context.NoteApplied(kAcceptedChange);
     RETURN_IF_ERROR(AwaitResize(context, client, &keyspace, &read.state));
@@ -230,22 +227,6 @@ absl::StatusOr<bool> SwitchesQuorums(Context& context, client::Client* client,
   return keyspace != nullptr &&
          client::HasRegionalQuorums(keyspace->policy) !=
              client::HasRegionalQuorums(client::Altered(keyspace->policy, knobs));
-}
-
-// An earlier meta leader would ignore the regions and quorums of a request, and apply the rest.
-absl::Status CheckNodesKnowRegions(Context& context, client::Client* client) {
-  const auto read = client->GetClusterState(context.admin_options());
-  RETURN_IF_ERROR(context.Check(read));
-  constexpr uint32_t kRegionsLevel = 24;
-  const auto knows_regions = [](const client::Node& node) {
-    return node.removed || node.feature_level >= kRegionsLevel;
-  };
-  if (std::ranges::all_of(read.state.nodes, knows_regions)) {
-    return absl::OkStatus();
-  }
-  return CommandError(
-      kExitRefused, "NOT_AVAILABLE_YET",
-      "some nodes run an earlier version that knows no regions: upgrade them first");
 }
 
 // Changes partitions, replication, replicas or regions, or cancels such a change.
@@ -277,9 +258,6 @@ absl::Status RunKeyspaceReshape(Context& context, client::Client* client, const 
             ? "--cancel takes no settings"
             : "--partitions, --replication and --replicas are changed alone, as are regions "
               "and a switch to or from local quorums: use another command for the rest");
-  }
-  if (copy.request.has_regions() || switches_quorums) {
-    RETURN_IF_ERROR(CheckNodesKnowRegions(context, client));
   }
   return need_copy == 0 && !flags.cancel ? RunKeyspaceResize(context, client, flags, copy)
                                          : RunRepartition(context, client, copy);

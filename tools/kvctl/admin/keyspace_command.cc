@@ -180,7 +180,7 @@ absl::Status RunKeyspaceStats(Context& context, const KeyspaceFlags& flags) {
   return missing == 0 ? absl::OkStatus()
                       : CommandError(kExitCannotServe, "cannot-serve",
                                      fmt::format("{} partitions are left out: their nodes do not "
-                                                 "answer, or run an earlier version",
+                                                 "answer, or cannot read them",
                                                  missing));
 }
 

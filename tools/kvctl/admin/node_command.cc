@@ -125,10 +125,6 @@ absl::Status RunNodeSettings(Context& context, client::Client* client,
         kExitUnreachable, "unreachable",
         fmt::format("node {} answers at the address of node {}", answer.node.node_id, node_id));
   }
-  if (answer.node.settings.empty()) {
-    return CommandError(kExitRefused, "not-available-yet",
-                        "the node runs an earlier version, which does not report its settings");
-  }
   return PrintSettings(context, answer.node, names_node ? flags.part : flags.node);
 }
 
@@ -136,7 +132,7 @@ absl::Status RunNodeSettings(Context& context, client::Client* client,
 constexpr int kSilentPollsMax = 100;
 
 void PrintMoves(Context& context, uint64_t node, const client::DrainNodeResult& result,
-                bool changed, bool last_copies_known = true) {
+                bool changed) {
   Table table({"node", "drained", "keyspace", "partition", "to"});
   Json moves = Json::array();
   const std::string drained = result.node.drained ? "yes" : "no";
@@ -153,14 +149,13 @@ void PrintMoves(Context& context, uint64_t node, const client::DrainNodeResult& 
   for (const client::PartitionName& name : result.last_copies) {
     last_copies.push_back({{"keyspace", name.keyspace}, {"partition", name.partition}});
   }
-  context.Print(
-      table, {{"node", node},
-              {"drained", result.node.drained},
-              {"removed", result.node.removed},
-              {"changed", changed},
-              {"moves", std::move(moves)},
-              {"last_copies", last_copies_known ? std::move(last_copies) : Json()},
-              {"last_copies_total", last_copies_known ? Json(result.last_copies_total) : Json()}});
+  context.Print(table, {{"node", node},
+                        {"drained", result.node.drained},
+                        {"removed", result.node.removed},
+                        {"changed", changed},
+                        {"moves", std::move(moves)},
+                        {"last_copies", std::move(last_copies)},
+                        {"last_copies_total", result.last_copies_total}});
 }
 
 std::string DrainText(const DrainFlags& flags, const client::DrainNodeResult& result) {
@@ -189,8 +184,6 @@ std::string RemovalText(const DrainFlags& flags, const client::DrainNodeResult& 
   return text;
 }
 
-// Nodes of a lower feature level name no last copies.
-constexpr uint32_t kLastCopiesNamedFrom = 10;
 constexpr size_t kLastCopiesShown = 50;
 
 // Describes the last copies that the removal loses, or returns "" if none were reported.
@@ -205,14 +198,6 @@ std::string LossText(const client::DrainNodeResult& result) {
   return fmt::format("node {} has the LAST COPY of {} partitions, whose data goes with it: {}",
                      result.node.id, result.last_copies_total,
                      FirstOf(names, kLastCopiesShown, result.last_copies_total));
-}
-
-bool MetaLeaderNamesLastCopies(Context& context, client::Client* client) {
-  const auto state = client->GetClusterState(context.admin_options());
-  return std::none_of(
-      state.state.nodes.begin(), state.state.nodes.end(), [&state](const client::Node& node) {
-        return node.id == MetaLeader(state.state) && node.feature_level < kLastCopiesNamedFrom;
-      });
 }
 
 // Waits until the node can be stopped.
@@ -317,12 +302,6 @@ absl::Status RunNodeDrain(Context& context, client::Client* client, const DrainF
 absl::Status RunNodeRemove(Context& context, client::Client* client, const DrainFlags& flags) {
   auto result = client->RemoveNode(flags.node, context.admin_options(/*dry_run=*/true));
   const std::string loss = LossText(result);
-  const bool reported = !result.ok() || !loss.empty() || MetaLeaderNamesLastCopies(context, client);
-  if (!reported) {
-    fmt::print(stderr, "{}",
-               Wrapped("the meta leader runs an earlier version, which does not name last copies: "
-                       "see that kvctl status shows no partition without a replica"));
-  }
   const bool asks = !flags.yes && !flags.dry_run;
   const bool can_ask = isatty(STDIN_FILENO) != 0;
   // With JSON, the result or the error carries it.
@@ -349,7 +328,7 @@ absl::Status RunNodeRemove(Context& context, client::Client* client, const Drain
   }
   RETURN_IF_ERROR(CheckMetaCall(context, result));
   if (!context.brief()) {
-    PrintMoves(context, flags.node, result, result.changed && !flags.dry_run, reported);
+    PrintMoves(context, flags.node, result, result.changed && !flags.dry_run);
   }
   context.Remark(RemovalText(flags, result));
   return absl::OkStatus();

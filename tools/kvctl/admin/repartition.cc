@@ -100,14 +100,6 @@ void PrintCopy(Context& context, const Repartition& asked,
   for (const std::string& text : explained.lost) {
     table.Add({name, "lost", text});
   }
-  if (copies && copy.from().replication() < copy.to().replication()) {
-    explained.lost.emplace_back("older libraries never apply a write twice at the cutover");
-    if (context.is_for_people()) {
-      table.Add({name, "warning", "older libraries may apply a write twice at the cutover"});
-    } else {
-      table.Add({name, "lost", explained.lost.back()});
-    }
-  }
   if (copies) {
     table.Add({name, "copy",
                fmt::format("{} and what is still in memory; at least {} on all disks together",

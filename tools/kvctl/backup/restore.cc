@@ -51,14 +51,6 @@ absl::StatusOr<kv::v1::KeyspacePolicy> Reshaped(kv::v1::KeyspacePolicy policy,
   return policy;
 }
 
-// Older nodes refuse a request that names a size on disk.
-bool AllCheckDisks(const kv::v1::GetClusterStateResponse& cluster) {
-  constexpr uint32_t kDisksCheckedFrom = 22;
-  return std::ranges::all_of(cluster.nodes(), [](const kv::v1::Node& node) {
-    return node.removed() || node.feature_level() >= kDisksCheckedFrom;
-  });
-}
-
 // A keyspace's `restored_from` is BACKUP/MANIFEST, and then this, which stands for the command.
 std::string SourceSuffixOf(const RestoreOptions& options) {
   const std::string command =
@@ -152,7 +144,7 @@ absl::StatusOr<BeginRestoreRequest> RequestFor(const Snapshot& snapshot, const S
   ASSIGN_OR_RETURN(*request.mutable_policy(), Reshaped(saved.policy(), options.shape));
   request.set_source(PathIn(snapshot.backup, snapshot.name) + SourceSuffixOf(options));
   request.set_bytes(saved.copied_bytes());
-  if (!options.shape.skips_disk_check && AllCheckDisks(cluster)) {
+  if (!options.shape.skips_disk_check) {
     uint64_t file_bytes = 0;
     for (int i = 0;
          i < std::min(saved.files_size(), snapshot.full_copy_files.at(saved.keyspace_id())); ++i) {
@@ -394,8 +386,7 @@ absl::StatusOr<SavedKeyspace> Clone(ClusterLink* link, const std::string& from,
   request.set_name(to);
   *request.mutable_policy() = copy.policy();
   request.set_source(fmt::format("clone-{:016x} {}", job_id, from));
-  if (const auto cluster = link->Call(kv::v1::GetClusterStateRequest());
-      cluster.ok() && !shape.skips_disk_check && AllCheckDisks(*cluster)) {
+  if (!shape.skips_disk_check) {
     request.set_clone_of(from);
   }
   const auto begun = link->Call(std::move(request));

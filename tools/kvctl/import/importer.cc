@@ -118,8 +118,7 @@ void Importer::OnAnswer(client::WriteResult result, Flight flight) {
   // One bad record gets its whole batch refused. Sent alone, each shows whether it is the one.
   const bool was_gathered = std::exchange(flight.is_gathered, false);
   if (was_gathered && result.outcome == client::Outcome::kNotDone &&
-      (result.reason == Reason::kInvalidArgument || result.reason == Reason::kNotAvailableYet) &&
-      failure().ok()) {
+      result.reason == Reason::kInvalidArgument && failure().ok()) {
     Send(std::move(flight), put_);
     return;
   }

@@ -38,7 +38,7 @@ std::string RecordCsvLine(const Record& record) {
   const auto is_text = [](const std::string& bytes) {
     return IsUtf8(bytes) && !bytes.contains('\0');
   };
-  // More than IsFormula, as released; the last column lets import undo it.
+  // This guards more than IsFormula does; the last column lets import undo it.
   const auto is_formula = [](std::string_view text) {
     const bool is_number = text.starts_with('-') && ParsePlainNumber(text.substr(1));
     return !is_number && BeginsAsFormula(text);
