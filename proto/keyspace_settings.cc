@@ -120,7 +120,6 @@ constexpr KeyspaceSetting kSettings[] = {
      .max = kTtlMsMax,
      .max_text = "100 years",
      .alter = Alter::kNewValue,
-     .feature_level = 12,
      .for_redis = ForRedis::kNever},
     {.name = "changes_ms",
      .flag = "--changes",
@@ -132,7 +131,6 @@ constexpr KeyspaceSetting kSettings[] = {
      .alter = Alter::kHigherValue,
      .only = kv::v1::REPLICATION_RAFT,
      .otherwise = "owners have no common order of changes",
-     .feature_level = 13,
      .for_redis = ForRedis::kNever},
     {.name = "split_above_bytes",
      .flag = "--split-above",
@@ -142,18 +140,15 @@ constexpr KeyspaceSetting kSettings[] = {
      .max = uint64_t{1} << 50,
      .max_text = "1024 TiB",
      .alter = Alter::kNewValue,
-     .feature_level = 20,
      .for_redis = ForRedis::kNever},
     {.name = "scripts",
      .flag = "--scripts",
      .help = "in a Redis keyspace: on allows Lua scripts, and needs admin on *",
      .alter = Alter::kHigherValue,
-     .feature_level = 23,
      .for_redis = ForRedis::kOnly},
     {.name = "evict",
      .flag = "--evict",
-     .help = "make it a cache, which deletes the least recently or least frequently used keys",
-     .feature_level = 23},
+     .help = "make it a cache, which deletes the least recently or least frequently used keys"},
     {.name = "budget_bytes",
      .flag = "--budget",
      .help = "for a cache: the total size of keys and values, such as 10GiB",
@@ -161,14 +156,12 @@ constexpr KeyspaceSetting kSettings[] = {
      .max = uint64_t{1} << 50,
      .max_text = "1024 TiB",
      .alter = Alter::kNewValue,
-     .feature_level = 23,
      .only_for_caches = true},
     {.name = "evict_only_ttl",
      .flag = "--evict-only-ttl,!--no-evict-only-ttl",
      .help = "for a cache: whether keys without a ttl are spared",
      .syntax = Syntax::kSwitch,
      .alter = Alter::kNewValue,
-     .feature_level = 23,
      .only_for_caches = true},
 };
 
@@ -219,6 +212,8 @@ void KeyspaceSetting::Set(uint64_t value, KeyspacePolicy* policy) const {
   }
 }
 
+bool KeyspaceSetting::IsOptional() const { return FieldOf(*this)->has_presence(); }
+
 bool KeyspaceSetting::AppliesTo(const KeyspacePolicy& policy) const {
   if (IsRedisCluster(policy) && name == "split_above_bytes") {
     return true;  // only a standalone Redis has a fixed number of partitions
@@ -268,7 +263,7 @@ void KeepMissingSettings(const KeyspacePolicy& current, KeyspacePolicy* policy) 
     policy->set_write_quorum(current.write_quorum());
   }
   for (const KeyspaceSetting& setting : kSettings) {
-    if (setting.feature_level != 0 &&
+    if (setting.IsOptional() &&
         !KeyspacePolicy::GetReflection()->HasField(*policy, FieldOf(setting))) {
       setting.Set(setting.Get(current), policy);
     }

@@ -52,6 +52,9 @@ struct KeyspaceSetting {
   [[nodiscard]] uint64_t Get(const kv::v1::KeyspacePolicy& policy) const;
   [[nodiscard]] uint64_t GetOrDefault(const kv::v1::KeyspacePolicy& policy) const;
   void Set(uint64_t value, kv::v1::KeyspacePolicy* policy) const;
+  // Returns whether the field is `optional`, so that an alteration without it keeps its value. Each
+  // new setting must be, and must have no default, because existing clients leave it out.
+  [[nodiscard]] bool IsOptional() const;
   [[nodiscard]] bool AppliesTo(const kv::v1::KeyspacePolicy& policy) const;
   // For an enum, returns the words for the values from 1 on. For other fields it returns none.
   [[nodiscard]] std::vector<std::string> Choices() const;
@@ -70,9 +73,6 @@ struct KeyspaceSetting {
   // `otherwise`, or ignores it if that is empty.
   kv::v1::Replication only = kv::v1::REPLICATION_UNSPECIFIED;
   std::string_view otherwise{};
-  // The feature level that a value other than 0 needs. Each new setting has one, an `optional`
-  // field and no default, because released clients and nodes leave it out.
-  uint32_t feature_level = 0;
   ForRedis for_redis = ForRedis::kToo;
   bool only_for_caches = false;
 };
@@ -105,10 +105,10 @@ struct KeyspaceSetting {
   return policy.evict() != kv::v1::EVICTION_UNSPECIFIED;
 }
 
-// Removes optional settings that are 0, so that nodes which lack them accept the policy.
+// Removes optional settings that are 0, so that a policy has only one stored form.
 void ClearZeroSettings(kv::v1::KeyspacePolicy* policy);
 // Copies the optional settings and regions that `policy` lacks from `current`. It does the same for
-// routing = redis and regional quorums, which released clients read as the defaults.
+// routing = redis and regional quorums, which a client that does not know them sends unset.
 void KeepMissingSettings(const kv::v1::KeyspacePolicy& current, kv::v1::KeyspacePolicy* policy);
 
 }  // namespace quorate

@@ -15,7 +15,7 @@ namespace quorate {
 
 using RegionCounts = google::protobuf::RepeatedPtrField<kv::v1::RegionCount>;
 
-// The gRPC metadata in which a client names its region. Nodes up to 0.3.0 would refuse a field.
+// The gRPC metadata in which a client names its region.
 inline constexpr char kRegionMetadata[] = "quorate-region";
 inline constexpr size_t kRegionNameBytesMax = 64;
 // The limit on the owners with `local` and `each` quorums, and on read replicas.

@@ -16,12 +16,10 @@ TEST(KeyspaceSettingsTest, EachFieldOfThePolicyHasARow) {
       continue;
     }
     const KeyspaceSetting& setting = KeyspaceSettingNamed(fields.field(i)->name());
-    const bool is_in_first_release =
+    const bool all_clients_send_it =
         fields.field(i)->number() <= kv::v1::KeyspacePolicy::kConflictFieldNumber;
-    EXPECT_EQ(setting.feature_level == 0, is_in_first_release) << setting.name;
-    EXPECT_TRUE(is_in_first_release ||
-                (fields.field(i)->has_presence() && setting.default_value == 0))
-        << setting.name;
+    EXPECT_NE(setting.IsOptional(), all_clients_send_it) << setting.name;
+    EXPECT_TRUE(all_clients_send_it || setting.default_value == 0) << setting.name;
   }
 }
 

@@ -143,14 +143,13 @@ Json KeyspaceJson(const client::KeyspaceInfo& keyspace) {
   kv::v1::KeyspacePolicy policy;
   client::ToWire(keyspace.policy, &policy);
   Json json = {{"name", keyspace.name}, {"id", keyspace.id}};
-  // Newer settings come last, so that the released fields keep their order.
+  // The settings that a keyspace may lack come last.
   Json tail = {{"policy_epoch", keyspace.policy_epoch}, {"era", keyspace.era}};
   for (const KeyspaceSetting& setting : KeyspaceSettings()) {
     const uint64_t value = setting.GetOrDefault(policy);
     if (setting.AppliesTo(policy) &&
         (value != 0 || setting.syntax == KeyspaceSetting::Syntax::kSwitch)) {
-      (setting.feature_level == 0 ? json : tail)[std::string(setting.name)] =
-          SettingJson(setting, value);
+      (setting.IsOptional() ? tail : json)[std::string(setting.name)] = SettingJson(setting, value);
     }
   }
   json.update(tail);
