@@ -226,10 +226,6 @@ class Comparison:
             programs = builds.programs_in(options.against_programs)
             self.before = servers.Quorate(os.path.join(folder, "before"), programs)
             self.versions["before"] = programs
-        # The first release cannot draw values, and both sides must write the same.
-        self._random_values = not self.before or "--random-values" in subprocess.run(
-            [os.path.join(self.before.binaries, "kvbench"), "run", "--help"], capture_output=True, text=True,
-            check=False).stdout
         if options.expiry:
             # Nodes of their own: what these series store must not weigh on one side of --against.
             self.expiring = servers.Quorate(os.path.join(folder, "expiry"), BINARIES, servers.TTLS)
@@ -299,8 +295,7 @@ class Comparison:
         # An earlier build's client is measured with it.
         binaries = self.before.binaries if group is self.before else BINARIES
         words = [command, "--target", target, "--endpoints", ",".join(group.endpoints),
-                 "--value-bytes", str(value_bytes), "--keyspace", keyspace_of(series), *more]
-        words += ["--random-values"] if self._random_values else []
+                 "--value-bytes", str(value_bytes), "--keyspace", keyspace_of(series), *more, "--random-values"]
         if command == "run":
             words += ["--server-pids", ",".join(map(str, group.pids))]
             words += ["--rate", str(self._options.rate)] if self._options.rate else []

@@ -13,7 +13,7 @@ from collections.abc import Sequence
 START_SECONDS_MAX = 60
 STOP_SECONDS_MAX = 30
 NODES = 3
-# The nodes share this machine. These are variables, since an earlier kvd refuses a flag that it does not know.
+# The nodes share this machine. These are variables, so that the caller's environment can override them.
 SHARED_MACHINE = {"KVD_CORES": str(max(len(os.sched_getaffinity(0)) // NODES, 1)), "KVD_CACHE_BYTES": "256MiB"}
 
 

@@ -111,10 +111,8 @@ def offer_redis(cluster: nodes.Cluster, folder: state.DataFolder, replicas: int)
     if not port:
         return "# Node 1 has no port for Redis clients: use --stop, and run quickstart again."
     if not any(each["name"] == "redis" for each in cluster.kvctl.json("keyspace", "list")["keyspaces"]):
-        created, error = cluster.kvctl.try_json("keyspace", "create", "redis", "--routing", "redis", "--scripts", "on",
-                                                "--replicas", str(replicas))
-        if created is None:  # other nodes may still run an earlier version
-            return f"# There is no keyspace for Redis clients: {' '.join(error.split())}"
+        cluster.kvctl.json("keyspace", "create", "redis", "--routing", "redis", "--scripts", "on",
+                           "--replicas", str(replicas))
     tls = ["--tls"] if cluster.credentials else []
     for name, path in cluster.credentials.items():
         tls += ["--" + name.removeprefix("KVCTL_").lower(), path]

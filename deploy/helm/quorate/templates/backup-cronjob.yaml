@@ -5,9 +5,7 @@
 {{- end }}
 {{- $url := $backup.url | default (print "/backup/" .Release.Name) | replace "'" `'\''` | squote }}
 {{- $keep := required "set backup.keepFor, for example to 14d" $backup.keepFor }}
-{{- /* An older kvctl would ignore the variable, but refuses the flag. */}}
-{{- $flags := empty $backup.encryptTo | ternary "" ` --encrypt-to "$KVCTL_ENCRYPT_TO"` }}
-{{- $script := printf "trap 'exit 143' TERM\nkvctl backup create %s%s &\nwait $!\ncode=$?\n" $url $flags }}
+{{- $script := printf "trap 'exit 143' TERM\nkvctl backup create %s &\nwait $!\ncode=$?\n" $url }}
 {{- $script = printf "%scase $code in 0 | 12) kvctl backup prune %s --keep-for %s || exit ;; esac\nexit $code" $script $url $keep }}
 apiVersion: batch/v1
 kind: CronJob
