@@ -5,7 +5,6 @@ quorate_library(quorate_local_node
 target_compile_definitions(quorate_local_node PRIVATE QUORATE_VERSION="${PROJECT_VERSION}")
 
 quorate_test(local_node_test
-  SOURCES first_api_test.cc local_node_expiry_test.cc local_node_lock_test.cc local_node_test.cc
-          local_node_transaction_test.cc local_node_watch_test.cc second_api_test.cc
-          third_api_test.cc
+  SOURCES local_node_expiry_test.cc local_node_lock_test.cc local_node_test.cc
+          local_node_transaction_test.cc local_node_watch_test.cc
   DEPENDS quorate_local_node)

@@ -154,6 +154,26 @@ TEST_F(LocalNodeLockTest, WhatCannotBeALockIsRefusedByName) {
             Reason::kKeyspaceNotFound);
 }
 
+TEST_F(LocalNodeLockTest, AWaiterLearnsTheHolderAndAReleaseFindsALoss) {
+  const client::Keyspace keyspace = Create();
+  LockResult held = Lock::Acquire(keyspace, "job", hours(1), {.value = "anna"});
+  ASSERT_TRUE(held) << held;
+  std::stop_source stop;
+  std::string awaited;
+  const auto on_wait = [&](const client::Result& cause, const std::string& holder) {
+    EXPECT_EQ(cause.reason, Reason::kConditionFalse);
+    awaited = holder;
+    stop.request_stop();
+  };
+  EXPECT_FALSE(
+      Lock::Acquire(keyspace, "job", hours(1), {.stop = stop.get_token(), .on_wait = on_wait}));
+  EXPECT_EQ(awaited, "anna");
+  EXPECT_FALSE(held.lock.lost());
+  ASSERT_TRUE(keyspace.Delete("job"));
+  held.lock.Release();
+  EXPECT_TRUE(held.lock.lost());
+}
+
 TEST_F(LocalNodeLockTest, AnElectionTellsItsLeader) {
   const client::Election election(Create(), "job", hours(1));
   EXPECT_TRUE(election.Leader().absent());

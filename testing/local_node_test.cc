@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include <chrono>
+#include <coroutine>
 #include <cstdlib>
 #include <filesystem>
 #include <fstream>
@@ -12,6 +13,7 @@
 #include <memory>
 #include <string>
 #include <thread>
+#include <utility>
 #include <vector>
 
 #include "common/clock.h"
@@ -98,6 +100,15 @@ int OpenFilesIn(const std::string& folder) {
   return open;
 }
 
+// Returns what `call` gives to its handler.
+template <class R>
+R Handled(auto call) {
+  std::promise<R> promise;
+  std::future<R> future = promise.get_future();
+  call([done = std::move(promise)](R result) mutable { done.set_value(std::move(result)); });
+  return future.get();
+}
+
 TEST(LocalNodeTest, ServesRightAfterStart) {
   const auto node = StartNode();
   const Keyspace orders = NewKeyspace(*node);
@@ -121,6 +132,92 @@ TEST(LocalNodeTest, ServesClientsOfTheApplication) {
   ASSERT_TRUE(orders.ok()) << orders.status();
   EXPECT_TRUE(orders->Put("k", "v").ok());
   EXPECT_EQ((*client)->OpenKeyspace("absent").status().code(), absl::StatusCode::kNotFound);
+}
+
+TEST(LocalNodeTest, EachCallOnKeysHasAHandlerForm) {
+  const auto node = StartNode();
+  const Keyspace orders = NewKeyspace(*node);
+  EXPECT_TRUE(
+      Handled<WriteResult>([&](auto done) { orders.PutAsync("k", "1", {}, std::move(done)); }));
+  const auto sum = Handled<client::IncrementResult>(
+      [&](auto done) { orders.IncrementAsync("k", 2, {}, std::move(done)); });
+  EXPECT_EQ(sum.value, 3) << sum;
+  EXPECT_TRUE(Handled<WriteResult>(
+      [&](auto done) { orders.TouchAsync("k", {.ttl = client::kTtlMax}, std::move(done)); }));
+  const auto batch = Handled<client::BatchResult>([&](auto done) {
+    orders.BatchAsync(client::BatchOperations().Get("k"), {}, std::move(done));
+  });
+  EXPECT_EQ(batch.operations.at(0).value_or("none"), "3");
+  const auto page =
+      Handled<client::ScanPage>([&](auto done) { orders.ScanAsync({}, {}, std::move(done)); });
+  EXPECT_EQ(page.entries.size(), 1U) << page;
+  EXPECT_TRUE(Handled<WriteResult>([&](auto done) {
+                orders.DeleteAsync("k", {}, std::move(done));
+              }).existed);
+  const auto gone =
+      Handled<GetResult>([&](auto done) { orders.GetAsync("k", {}, std::move(done)); });
+  EXPECT_EQ(gone.exact_reason(), client::ExactReason::kKeyNotFound);
+}
+
+TEST(LocalNodeTest, WritesAndBatchesHaveFutures) {
+  const auto node = StartNode();
+  const Keyspace orders = NewKeyspace(*node);
+  const client::CallFuture<WriteResult> put = orders.PutFuture("k", "v");
+  EXPECT_TRUE(put.get());
+  EXPECT_FALSE(put.await_suspend(std::noop_coroutine())) << "a ready future suspends nothing";
+  EXPECT_EQ(orders.BatchFuture(client::BatchOperations().Get("k")).get().operations.at(0).value,
+            "v");
+  EXPECT_TRUE(orders.DeleteFuture("k").get().existed);
+}
+
+TEST(LocalNodeTest, AScanGoesInEitherDirection) {
+  const auto node = StartNode();
+  const Keyspace orders = NewKeyspace(*node);
+  ASSERT_TRUE(orders.Put("a", "") && orders.Put("b", ""));
+  for (const bool reverse : {false, true}) {
+    std::string keys;
+    for (const auto& entry : orders.ScanAll({}, {.reverse = reverse})) {
+      keys += entry.value().key;
+    }
+    EXPECT_EQ(keys, reverse ? "ba" : "ab");
+  }
+}
+
+TEST(LocalNodeTest, AnswersTheCallsOfAnOperator) {
+  const auto node = StartNode();
+  ASSERT_TRUE(node->CreateKeyspace("orders", {.partitions = 2}).ok());
+  client::Client& admin = node->client();
+  const std::string& address = node->endpoint();
+  const client::InitResult init = admin.Init(address, /*force=*/false);
+  EXPECT_TRUE(init.ok() && !init.created) << init;
+  EXPECT_TRUE(admin.ListTasks());
+  EXPECT_EQ(admin.ExplainPartition("orders", 0).nodes.at(0).role, "holds");
+  const auto listed = Handled<client::ListReplicasResult>([&](auto done) {
+    admin.ListReplicasAsync(address, "orders", /*checksum=*/true, {}, std::move(done));
+  });
+  EXPECT_EQ(listed.replicas.size(), 2U) << listed;
+  EXPECT_TRUE(Handled<client::RunRepairResult>(
+      [&](auto done) { admin.RunRepairAsync(address, "", {}, std::move(done)); }));
+  EXPECT_TRUE(admin.ChangeAccess(
+      client::KeyspaceRule{.keyspaces = "orders", .operations_per_second = 1000}));
+  EXPECT_EQ(admin.GetAccess().rules.at(0).operations_per_second, 1000U);
+}
+
+TEST(LocalNodeTest, RefusesWhatTakesASecondNode) {
+  const auto node = StartNode();
+  NewKeyspace(*node);
+  client::Client& admin = node->client();
+  const client::PartitionMove move{
+      .keyspace = "orders", .partition = 0, .from_node = 1, .to_node = 2};
+  const client::PartitionRecovery recovery{
+      .keyspace = "orders", .partition = 0, .from_node = 1, .incarnation = 999};
+  EXPECT_EQ(admin.MovePartition(move).outcome, Outcome::kNotDone);
+  EXPECT_EQ(admin.TransferLeader(node->endpoint(), move).outcome, Outcome::kNotDone);
+  EXPECT_EQ(admin.RemoveNode(1).outcome, Outcome::kNotDone);
+  EXPECT_EQ(admin.DrainNode(9, /*undo=*/false).outcome, Outcome::kNotDone);
+  EXPECT_EQ(admin.RecoverPartition(recovery).outcome, Outcome::kNotDone);
+  EXPECT_EQ(admin.RecoverCluster(node->endpoint(), {.node_id = 9}).outcome, Outcome::kNotDone);
+  EXPECT_TRUE(admin.CancelMove("orders", 0));
 }
 
 TEST(LocalNodeTest, SeveralAtOnceKnowNothingOfEachOther) {

@@ -2,9 +2,11 @@
 #include <gtest/gtest.h>
 
 #include <chrono>
+#include <future>
 #include <memory>
 #include <string>
 #include <thread>
+#include <utility>
 #include <vector>
 
 #include "quorate/lock.h"
@@ -47,6 +49,35 @@ TEST_F(LocalNodeTransactionTest, AFunctionReadsItsOwnWritesAndOthersSeeThemAtThe
   EXPECT_EQ(result.runs, 1);
   EXPECT_EQ(client_->keyspace("left").Get("k").value, "new");
   EXPECT_TRUE(client_->keyspace("right").Get("k").absent());
+}
+
+TEST_F(LocalNodeTransactionTest, TheStepsOfAFunctionAreRetriedUnderItsId) {
+  const auto done = client_->Transact([](Transaction& transaction) {
+    transaction.Increment("left", "sold");
+    transaction.Put("right", "k", "new");
+    return absl::OkStatus();
+  });
+  ASSERT_TRUE(done) << done;
+  EXPECT_TRUE(client_->Transact(done.steps, {.request_id = done.request_id}));
+  EXPECT_EQ(*client_->keyspace("left").Get("sold"), "1");
+}
+
+TEST_F(LocalNodeTransactionTest, AHandlerLearnsWhichStepFailed) {
+  using Kind = client::BatchOperation::Kind;
+  const std::vector<client::TransactionStep> steps = {
+      {.keyspace = "left", .operation = {.kind = Kind::kIncrement, .key = "sold", .delta = 1}},
+      {.keyspace = "right",
+       .operation = {.kind = Kind::kPut, .key = "k", .condition = {.if_absent = true}}}};
+  std::promise<client::TransactionResult> promise;
+  std::future<client::TransactionResult> future = promise.get_future();
+  client_->TransactAsync(steps, {},
+                         [done = std::move(promise)](client::TransactionResult result) mutable {
+                           done.set_value(std::move(result));
+                         });
+  const client::TransactionResult refused = future.get();
+  EXPECT_EQ(refused.reason, client::Reason::kConditionFalse);
+  EXPECT_EQ(refused.failed_step, 1U);
+  EXPECT_TRUE(client_->keyspace("left").Get("sold").absent());
 }
 
 TEST_F(LocalNodeTransactionTest, AFunctionRunsAgainIfWhatItReadHasChangedHoweverItEnds) {

@@ -1,12 +1,17 @@
 #include "quorate/result.h"
 
+#include <algorithm>
+#include <ranges>
 #include <sstream>
 #include <string>
 
+#include "absl/strings/ascii.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "kv/v1/errors.pb.h"
 #include "quorate/batch.h"
 #include "quorate/explain.h"
+#include "quorate/watch.h"
 
 namespace quorate::client {
 namespace {
@@ -61,6 +66,40 @@ TEST(ResultTest, EnumsVersionsAndResultsCanBeStreamed) {
   EXPECT_EQ(Streamed(put), "unknown (deadline): late ");
   EXPECT_FALSE(put);
 }
+
+// Scripts read these names in kvctl's errors.
+TEST(ResultTest, ReasonsKeepTheirNames) {
+  std::string names;
+  for (int i = 0; i <= static_cast<int>(Reason::kCancelled); ++i) {
+    names += Streamed(static_cast<Reason>(i));
+  }
+  EXPECT_EQ(names,
+            "none invalid-argument key-not-found keyspace-not-found keyspace-exists "
+            "condition-false not-a-number number-overflow not-initialised not-available-yet "
+            "refused unreachable deadline cannot-serve overloaded request-id-expired corrupt "
+            "not-authorised internal cancelled ");
+}
+
+TEST(ResultTest, ExactReasonsAreNumberedAndNamedAsOnTheWire) {
+  for (int number = 1; number <= kv::v1::Reason_MAX; ++number) {
+    std::string name = kv::v1::Reason_Name(static_cast<kv::v1::Reason>(number));
+    absl::AsciiStrToLower(&name);
+    std::ranges::replace(name, '_', '-');
+    EXPECT_EQ("reason-" + PrintedText(static_cast<ExactReason>(number)), name);
+  }
+}
+
+namespace own_operator {
+std::ostream& operator<<(std::ostream& out, const Version& /*version*/) { return out << "mine"; }
+
+TEST(ResultTest, AProgramsOwnOutputOperatorWins) {
+  std::ostringstream out;
+  out << Version();
+  EXPECT_EQ(out.str(), "mine");
+}
+}  // namespace own_operator
+
+static_assert(std::ranges::input_range<Watch>);
 
 TEST(ExplainTest, NamesTheClassAndTheCostOfEachPolicy) {
   EXPECT_EQ(Explain({}).pacelc, "PC/EC");
