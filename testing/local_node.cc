@@ -211,7 +211,7 @@ absl::StatusOr<client::Keyspace> LocalNode::CreateKeyspace(const std::string& na
   if (!created.ok()) {
     return created.status;
   }
-  return parts_->client->UncheckedKeyspace(name);
+  return parts_->client->keyspace(name);
 }
 
 void LocalNode::SetFaults(const Faults& faults) { parts_->faults.Set(faults); }

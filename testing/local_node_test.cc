@@ -228,8 +228,7 @@ TEST(LocalNodeTest, SeveralAtOnceKnowNothingOfEachOther) {
     ASSERT_TRUE(orders.Put("who", std::to_string(i)).ok());
   }
   for (int i = 0; i < 4; ++i) {
-    const GetResult got =
-        nodes[static_cast<size_t>(i)]->client().UncheckedKeyspace("orders").Get("who");
+    const GetResult got = nodes[static_cast<size_t>(i)]->client().keyspace("orders").Get("who");
     EXPECT_EQ(got.value, std::to_string(i));
   }
 }
@@ -257,8 +256,7 @@ TEST(LocalNodeTest, AFolderKeepsDataForTheNextNode) {
   }
   EXPECT_EQ(OpenFilesIn(folder.path()), 0);
   const auto node = StartNode(folder.path());
-  const GetResult got =
-      node->client().UncheckedKeyspace("orders").Get("k", {.timeout = seconds(60)});
+  const GetResult got = node->client().keyspace("orders").Get("k", {.timeout = seconds(60)});
   EXPECT_EQ(got.value, "v") << got.status;
 }
 
@@ -338,7 +336,7 @@ TEST(LocalNodeTest, EndsWithRequestsInFlight) {
   const Keyspace orders = NewKeyspace(*node);
   auto other = client::Client::Connect({.endpoints = {node->endpoint()}});
   ASSERT_TRUE(other.ok()) << other.status();
-  const Keyspace theirs = (*other)->UncheckedKeyspace("orders");
+  const Keyspace theirs = (*other)->keyspace("orders");
   ASSERT_TRUE(theirs.Get("k", {.timeout = seconds(60)}).reason == Reason::kKeyNotFound);
   node->SetFaults({.answer_delay = std::chrono::hours(1)});
   std::promise<WriteResult> own;

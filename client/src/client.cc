@@ -113,10 +113,6 @@ Client::~Client() {
   parts_->poller.Stop();
 }
 
-absl::StatusOr<std::unique_ptr<Client>> Client::Connect(const ClientOptions& options) {
-  return Connect(options, Credentials());
-}
-
 absl::StatusOr<std::unique_ptr<Client>> Client::Connect(const ClientOptions& options,
                                                         const Credentials& credentials) {
   ASSIGN_OR_RETURN(auto addresses, AddressesOf(options.endpoints, !credentials.ca_file.empty()));
@@ -158,16 +154,12 @@ absl::StatusOr<Keyspace> Client::OpenKeyspace(const std::string& name, const Rea
   if (!found.ok()) {
     return found.status;
   }
-  return UncheckedKeyspace(name);
+  return keyspace(name);
 }
 
-Keyspace Client::UncheckedKeyspace(const std::string& name) {
+Keyspace Client::keyspace(std::string_view name) {
   // This aliasing pointer keeps all parts alive.
-  return {std::shared_ptr<ClientCore>(parts_, parts_->core.get()), name};
-}
-
-KeyspaceHandle Client::keyspace(std::string_view name) {
-  return UncheckedKeyspace(std::string(name));
+  return {std::shared_ptr<ClientCore>(parts_, parts_->core.get()), std::string(name)};
 }
 
 ClusterPingResult Client::Ping(const AdminOptions& options) {

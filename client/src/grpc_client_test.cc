@@ -12,6 +12,7 @@
 #include <ranges>
 #include <string>
 #include <string_view>
+#include <type_traits>
 #include <utility>
 #include <vector>
 
@@ -145,7 +146,7 @@ class NativeClientTest : public testing::Test {
     server_->Shutdown(std::chrono::system_clock::now());
   }
 
-  KeyspaceHandle Orders() { return client_->keyspace(std::string_view("orders")); }
+  Keyspace Orders() { return client_->keyspace(std::string_view("orders")); }
 
   // Runs `work` as the handler of an answer, which does not come before the call has returned.
   void InAHandler(const std::function<void()>& work) {
@@ -195,9 +196,11 @@ TEST_F(NativeClientTest, TheClientsTimeoutHoldsWhereACallNamesNone) {
   EXPECT_EQ(Client::Connect(options_).status().code(), absl::StatusCode::kInvalidArgument);
 }
 
+static_assert(std::is_same_v<KeyspaceHandle, Keyspace>, "the manual of 0.4.0 shows this name");
+
 TEST_F(NativeClientTest, AnEndpointMayBeAWholeListAsPeopleTypeIt) {
   options_.endpoints = {"http://" + options_.endpoints[0] + ", " + options_.endpoints[0]};
-  EXPECT_TRUE(Client::Connect(options_).value()->UncheckedKeyspace("orders").Get("k"));
+  EXPECT_TRUE(Client::Connect(options_).value()->keyspace("orders").Get("k"));
 }
 
 TEST_F(NativeClientTest, ExactReasonsComeThroughAlsoThoseOfLaterNodes) {
@@ -329,7 +332,7 @@ TEST_F(NativeClientTest, AHandlerThatAsksAFutureTooEarlyDoesNotCallItsWriteNotDo
 
 TEST_F(NativeClientTest, AHandlerMayWaitForAnotherClient) {
   const std::unique_ptr<Client> other = Client::Connect(options_).value();
-  InAHandler([&] { EXPECT_TRUE(other->UncheckedKeyspace("orders").Get("k")); });
+  InAHandler([&] { EXPECT_TRUE(other->keyspace("orders").Get("k")); });
 }
 
 }  // namespace

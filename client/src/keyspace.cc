@@ -11,44 +11,43 @@ namespace quorate::client {
 Keyspace::Keyspace(std::shared_ptr<ClientCore> core, std::string name)
     : core_(std::move(core)), name_(std::move(name)) {}
 
-GetResult Keyspace::Get(const std::string& key, const ReadOptions& options) const {
+GetResult Keyspace::Get(std::string_view key, const ReadOptions& options) const {
   return Wait<GetResult>(*core_, [&](auto handler) { GetAsync(key, options, std::move(handler)); });
 }
 
-void Keyspace::GetAsync(const std::string& key, const ReadOptions& options,
+void Keyspace::GetAsync(std::string_view key, const ReadOptions& options,
                         Handler<GetResult> handler) const {
   core_->Get(name_, key, options, std::move(handler));
 }
 
-WriteResult Keyspace::Put(const std::string& key, const std::string& value,
+WriteResult Keyspace::Put(std::string_view key, std::string_view value,
                           const WriteOptions& options) const {
   return Wait<WriteResult>(
       *core_, [&](auto handler) { PutAsync(key, value, options, std::move(handler)); });
 }
 
-void Keyspace::PutAsync(const std::string& key, const std::string& value,
-                        const WriteOptions& options, Handler<WriteResult> handler) const {
+void Keyspace::PutAsync(std::string_view key, std::string_view value, const WriteOptions& options,
+                        Handler<WriteResult> handler) const {
   core_->Put(name_, key, value, options, std::move(handler));
 }
 
-WriteResult Keyspace::Delete(const std::string& key, const WriteOptions& options) const {
+WriteResult Keyspace::Delete(std::string_view key, const WriteOptions& options) const {
   return Wait<WriteResult>(*core_,
                            [&](auto handler) { DeleteAsync(key, options, std::move(handler)); });
 }
 
-IncrementResult Keyspace::Increment(const std::string& key, int64_t delta,
+IncrementResult Keyspace::Increment(std::string_view key, int64_t delta,
                                     const IncrementOptions& options) const {
   return Wait<IncrementResult>(
       *core_, [&](auto handler) { IncrementAsync(key, delta, options, std::move(handler)); });
 }
 
-void Keyspace::IncrementAsync(const std::string& key, int64_t delta,
-                              const IncrementOptions& options,
+void Keyspace::IncrementAsync(std::string_view key, int64_t delta, const IncrementOptions& options,
                               Handler<IncrementResult> handler) const {
   core_->Increment(name_, key, delta, options, std::move(handler));
 }
 
-void Keyspace::DeleteAsync(const std::string& key, const WriteOptions& options,
+void Keyspace::DeleteAsync(std::string_view key, const WriteOptions& options,
                            Handler<WriteResult> handler) const {
   core_->Delete(name_, key, options, std::move(handler));
 }
@@ -141,48 +140,6 @@ CallFuture<ScanPage> Keyspace::ScanFuture(const ScanRange& range,
   CallFuture<ScanPage> future(core_, Outcome::kNotDone);
   ScanAsync(range, options, future.handler());
   return future;
-}
-
-GetResult KeyspaceHandle::Get(std::string_view key, const ReadOptions& options) const {
-  return Wait<GetResult>(*core_, [&](auto handler) { GetAsync(key, options, std::move(handler)); });
-}
-
-void KeyspaceHandle::GetAsync(std::string_view key, const ReadOptions& options,
-                              Handler<GetResult> handler) const {
-  core_->Get(name_, key, options, std::move(handler));
-}
-
-WriteResult KeyspaceHandle::Put(std::string_view key, std::string_view value,
-                                const WriteOptions& options) const {
-  return Wait<WriteResult>(
-      *core_, [&](auto handler) { PutAsync(key, value, options, std::move(handler)); });
-}
-
-void KeyspaceHandle::PutAsync(std::string_view key, std::string_view value,
-                              const WriteOptions& options, Handler<WriteResult> handler) const {
-  core_->Put(name_, key, value, options, std::move(handler));
-}
-
-WriteResult KeyspaceHandle::Delete(std::string_view key, const WriteOptions& options) const {
-  return Wait<WriteResult>(*core_,
-                           [&](auto handler) { DeleteAsync(key, options, std::move(handler)); });
-}
-
-IncrementResult KeyspaceHandle::Increment(std::string_view key, int64_t delta,
-                                          const IncrementOptions& options) const {
-  return Wait<IncrementResult>(
-      *core_, [&](auto handler) { IncrementAsync(key, delta, options, std::move(handler)); });
-}
-
-void KeyspaceHandle::IncrementAsync(std::string_view key, int64_t delta,
-                                    const IncrementOptions& options,
-                                    Handler<IncrementResult> handler) const {
-  core_->Increment(name_, key, delta, options, std::move(handler));
-}
-
-void KeyspaceHandle::DeleteAsync(std::string_view key, const WriteOptions& options,
-                                 Handler<WriteResult> handler) const {
-  core_->Delete(name_, key, options, std::move(handler));
 }
 
 }  // namespace quorate::client

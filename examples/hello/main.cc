@@ -14,7 +14,7 @@ namespace {
 using quorate::client::Client;
 using quorate::client::Condition;
 using quorate::client::GetResult;
-using quorate::client::KeyspaceHandle;
+using quorate::client::Keyspace;
 using quorate::client::Outcome;
 using quorate::client::Reason;
 using quorate::client::WriteOptions;
@@ -29,8 +29,8 @@ int Fail(const std::string& doing, const absl::Status& status) {
 
 // A write whose outcome is unknown is repeated under its own name: the servers remember the name
 // and answer with what became of the first one, so it is applied once at most.
-WriteResult PutUntilKnown(const KeyspaceHandle& keyspace, std::string_view key,
-                          std::string_view value, const Condition& condition) {
+WriteResult PutUntilKnown(const Keyspace& keyspace, std::string_view key, std::string_view value,
+                          const Condition& condition) {
   WriteOptions options{.condition = condition};
   WriteResult put = keyspace.Put(key, value, options);
   for (int i = 0; put.outcome == Outcome::kUnknown && i < kUnknownRepeats; ++i) {
@@ -42,7 +42,7 @@ WriteResult PutUntilKnown(const KeyspaceHandle& keyspace, std::string_view key,
 
 // Adds one to the number at `key`, and to nobody's expense: a change made in between makes the
 // condition false, and the sum is done anew from what is there now.
-int CountVisit(const KeyspaceHandle& keyspace, std::string_view key) {
+int CountVisit(const Keyspace& keyspace, std::string_view key) {
   while (true) {
     const GetResult current = keyspace.Get(key);
     if (!current && !current.absent()) {
@@ -79,7 +79,7 @@ int main(int argc, char** argv) {
   if (!client.ok()) {
     return Fail("connect", client.status());
   }
-  const KeyspaceHandle keyspace = (*client)->keyspace(argv[2]);
+  const Keyspace keyspace = (*client)->keyspace(argv[2]);
   if (const WriteResult put = keyspace.Put("greeting", "hello, world"); !put) {
     return Fail("put", put.status);
   }

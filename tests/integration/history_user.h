@@ -73,9 +73,7 @@ class HistoryUser {
                                  const client::TransactionOptions& options);
 
   [[nodiscard]] bool is_spread() const { return target_.is_spread; }
-  [[nodiscard]] client::Keyspace keyspace() const {
-    return client_->UncheckedKeyspace(target_.keyspace);
-  }
+  [[nodiscard]] client::Keyspace keyspace() const { return client_->keyspace(target_.keyspace); }
 
   HistoryRecord* const record_;
   SeededRandom random_;

@@ -176,7 +176,7 @@ class Driver {
   }
 
  private:
-  [[nodiscard]] Keyspace keyspace() const { return client_->UncheckedKeyspace(name_); }
+  [[nodiscard]] Keyspace keyspace() const { return client_->keyspace(name_); }
 
   json Create(const json& command) {
     const json& fields = command.at("policy");

@@ -46,7 +46,7 @@ int Run(const std::string& endpoints, const std::string& names, int seconds) {
   }
   std::vector<client::Keyspace> keyspaces;
   for (const std::string& name : std::vector<std::string>(absl::StrSplit(names, ','))) {
-    keyspaces.push_back((*client)->UncheckedKeyspace(name));
+    keyspaces.push_back((*client)->keyspace(name));
   }
   const Clock::time_point end = Clock::now() + std::chrono::seconds(seconds);
   for (Clock::time_point now = Clock::now(); now < end; now += kEvery) {

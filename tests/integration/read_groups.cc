@@ -98,7 +98,7 @@ int Main(int argc, char** argv) {
     fmt::print(stderr, "{}\n", std::string(client.status().message()));
     return 2;
   }
-  Reader reader((*client)->UncheckedKeyspace(argv[2]), OneKeyEach(partitions));
+  Reader reader((*client)->keyspace(argv[2]), OneKeyEach(partitions));
   const size_t failed = reader.Run();
   fmt::print("{}\n", partitions);
   return failed == 0 ? 0 : 1;

@@ -34,13 +34,13 @@ class Client {
  public:
   // Checks the options and returns at once; nodes are contacted by the first call. INVALID_ARGUMENT
   // when no endpoint is given or one is not host:port, or default_timeout is not above zero.
-  static absl::StatusOr<std::unique_ptr<Client>> Connect(const ClientOptions& options);
-  // Connects with TLS. Also returns INVALID_ARGUMENT if a file is unusable, and UNAUTHENTICATED if
-  // the client's certificate is not currently valid. If a TLS handshake fails, calls are not done,
-  // with kUnreachable, and their message gives the cause: whose certificate is expired or
-  // untrusted, or that only one side uses TLS.
+  //
+  // With `credentials` it connects with TLS. It then also returns INVALID_ARGUMENT if a file is
+  // unusable, and UNAUTHENTICATED if the client's certificate is not currently valid. If a TLS
+  // handshake fails, calls are not done, with kUnreachable, and their message gives the cause:
+  // whose certificate is expired or untrusted, or that only one side uses TLS.
   static absl::StatusOr<std::unique_ptr<Client>> Connect(const ClientOptions& options,
-                                                         const Credentials& credentials);
+                                                         const Credentials& credentials = {});
   ~Client();
   Client(const Client&) = delete;
   Client& operator=(const Client&) = delete;
@@ -57,9 +57,7 @@ class Client {
   [[nodiscard]] absl::StatusOr<Keyspace> OpenKeyspace(const std::string& name,
                                                       const ReadOptions& options = {});
   // Skips the lookup. If the keyspace does not exist, its calls fail with kKeyspaceNotFound.
-  [[nodiscard]] Keyspace UncheckedKeyspace(const std::string& name);
-  // As UncheckedKeyspace, for programs that hold names, keys and values as std::string_view.
-  [[nodiscard]] KeyspaceHandle keyspace(std::string_view name);
+  [[nodiscard]] Keyspace keyspace(std::string_view name);
 
   // Runs `function`, and applies its writes if it returns OK and nothing that it read has changed.
   // After a change it runs the function again, until the timeout (kOverloaded). If the function

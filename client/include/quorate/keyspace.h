@@ -20,16 +20,17 @@ namespace quorate::client {
 
 class ClientCore;
 
-// Reads, writes, scans and watches one keyspace; see also KeyspaceHandle. It is created by Client,
-// cheap to copy and thread-safe. If it outlives its Client, every call fails with kCancelled.
+// Reads, writes, scans and watches one keyspace. It is created by Client, cheap to copy and
+// thread-safe. If it outlives its Client, every call fails with kCancelled.
 //
 // Every call ends within its timeout. Until then the library retries with backoff and jitter, at
 // the partition's leader once that is known. Reads are always retried. Writes are retried only
 // after a definite refusal or under the same request id, so each is applied at most once.
 //
 // Most calls have three forms. Get blocks, and is refused inside a handler. GetAsync (see Handler)
-// and GetFuture (see CallFuture) return immediately. Keys outside 1..kKeyBytesMax and values above
-// kValueBytesMax fail with kInvalidArgument before anything is sent.
+// and GetFuture (see CallFuture) return immediately. All copy their keys and values before they
+// return. Keys outside 1..kKeyBytesMax and values above kValueBytesMax fail with kInvalidArgument
+// before anything is sent.
 class Keyspace {
  public:
   Keyspace(std::shared_ptr<ClientCore> core, std::string name);
@@ -37,24 +38,22 @@ class Keyspace {
   [[nodiscard]] const std::string& name() const { return name_; }
 
   // Returns the value and its version, or kNotDone with kKeyNotFound if the key is absent.
-  [[nodiscard]] GetResult Get(const std::string& key, const ReadOptions& options = {}) const;
-  void GetAsync(const std::string& key, const ReadOptions& options,
-                Handler<GetResult> handler) const;
+  [[nodiscard]] GetResult Get(std::string_view key, const ReadOptions& options = {}) const;
+  void GetAsync(std::string_view key, const ReadOptions& options, Handler<GetResult> handler) const;
   [[nodiscard]] CallFuture<GetResult> GetFuture(std::string_view key,
                                                 const ReadOptions& options = {}) const;
 
   // Writes the value. kConditionFalse is definite: this write did not and will not happen.
-  // `value` is copied before the call returns.
-  [[nodiscard]] WriteResult Put(const std::string& key, const std::string& value,
+  [[nodiscard]] WriteResult Put(std::string_view key, std::string_view value,
                                 const WriteOptions& options = {}) const;
-  void PutAsync(const std::string& key, const std::string& value, const WriteOptions& options,
+  void PutAsync(std::string_view key, std::string_view value, const WriteOptions& options,
                 Handler<WriteResult> handler) const;
   [[nodiscard]] CallFuture<WriteResult> PutFuture(std::string_view key, std::string_view value,
                                                   const WriteOptions& options = {}) const;
 
   // Removes the key. Removing an absent key succeeds, with existed = false.
-  [[nodiscard]] WriteResult Delete(const std::string& key, const WriteOptions& options = {}) const;
-  void DeleteAsync(const std::string& key, const WriteOptions& options,
+  [[nodiscard]] WriteResult Delete(std::string_view key, const WriteOptions& options = {}) const;
+  void DeleteAsync(std::string_view key, const WriteOptions& options,
                    Handler<WriteResult> handler) const;
   [[nodiscard]] CallFuture<WriteResult> DeleteFuture(std::string_view key,
                                                      const WriteOptions& options = {}) const;
@@ -62,9 +61,9 @@ class Keyspace {
   // Adds `delta` to the key's number, which is stored as decimal text that Get and Put can use. An
   // absent key counts as 0. Other text fails with kNotANumber, and a sum outside int64_t with
   // kNumberOverflow; neither changes anything. Retries add only once.
-  [[nodiscard]] IncrementResult Increment(const std::string& key, int64_t delta = 1,
+  [[nodiscard]] IncrementResult Increment(std::string_view key, int64_t delta = 1,
                                           const IncrementOptions& options = {}) const;
-  void IncrementAsync(const std::string& key, int64_t delta, const IncrementOptions& options,
+  void IncrementAsync(std::string_view key, int64_t delta, const IncrementOptions& options,
                       Handler<IncrementResult> handler) const;
   [[nodiscard]] CallFuture<IncrementResult> IncrementFuture(
       std::string_view key, int64_t delta = 1, const IncrementOptions& options = {}) const;
@@ -146,37 +145,13 @@ class Keyspace {
 
  private:
   friend class Election;
-  friend class KeyspaceHandle;
   friend class Lock;
 
   std::shared_ptr<ClientCore> core_;
   std::string name_;
 };
 
-// A Keyspace whose calls all take std::string_view; made by Client::keyspace, or of any Keyspace.
-//
-// A class of its own because programs rely on the exact signatures of Keyspace: other parameter
-// types would break pointers to its members, and leave wrappers that store arguments with views
-// that dangle; with overloads `&Keyspace::Get` could not be handed to std::async or std::bind.
-class KeyspaceHandle : public Keyspace {
- public:
-  explicit(false) KeyspaceHandle(Keyspace keyspace) : Keyspace(std::move(keyspace)) {}
-
-  // These behave like Keyspace's. Keys and values are copied before the call returns.
-  [[nodiscard]] GetResult Get(std::string_view key, const ReadOptions& options = {}) const;
-  void GetAsync(std::string_view key, const ReadOptions& options, Handler<GetResult> handler) const;
-  [[nodiscard]] WriteResult Put(std::string_view key, std::string_view value,
-                                const WriteOptions& options = {}) const;
-  void PutAsync(std::string_view key, std::string_view value, const WriteOptions& options,
-                Handler<WriteResult> handler) const;
-  [[nodiscard]] WriteResult Delete(std::string_view key, const WriteOptions& options = {}) const;
-  void DeleteAsync(std::string_view key, const WriteOptions& options,
-                   Handler<WriteResult> handler) const;
-  [[nodiscard]] IncrementResult Increment(std::string_view key, int64_t delta = 1,
-                                          const IncrementOptions& options = {}) const;
-  void IncrementAsync(std::string_view key, int64_t delta, const IncrementOptions& options,
-                      Handler<IncrementResult> handler) const;
-};
+using KeyspaceHandle = Keyspace;  // the name in the manual of 0.4.0
 
 }  // namespace quorate::client
 

@@ -24,7 +24,7 @@ struct ConflictsFlags {
 };
 
 absl::Status ListSiblings(Context& context, client::Client* client, const std::string& name) {
-  const client::Keyspace keyspace = client->UncheckedKeyspace(name);
+  const client::Keyspace keyspace = client->keyspace(name);
   const bool base64 = context.base64();
   client::ScanOptions options;
   options.timeout = context.options().timeout;

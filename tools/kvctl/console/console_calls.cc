@@ -237,7 +237,7 @@ Json EntryJson(const std::string& key, const auto& entry, size_t length) {
 
 Json AnswerScan(Context& context, const Json& request) {
   const client::Keyspace keyspace =
-      context.client()->UncheckedKeyspace(request.at("keyspace").get<std::string>());
+      context.client()->keyspace(request.at("keyspace").get<std::string>());
   client::ScanPage page;
   page.next_page_token = FromBase64(request.value("page_token", "")).value_or("?");
   Json entries = Json::array();
@@ -264,7 +264,7 @@ Json AnswerScan(Context& context, const Json& request) {
 Json AnswerGet(Context& context, const Json& request) {
   const std::string key = FromBase64(request.at("key_b64").get<std::string>()).value_or("");
   const client::GetResult got = context.client()
-                                    ->UncheckedKeyspace(request.at("keyspace").get<std::string>())
+                                    ->keyspace(request.at("keyspace").get<std::string>())
                                     .Get(key, {.timeout = context.options().timeout});
   if (!got.ok()) {
     return ErrorJson(got);

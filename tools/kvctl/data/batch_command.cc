@@ -204,9 +204,8 @@ absl::Status RunBatch(Context& context, const BatchFlags& flags) {
   options.atomic = flags.atomic;
   RETURN_IF_ERROR(ParseRequestId(flags.request_id, &options.request_id));
   ASSIGN_OR_RETURN(client::Client* const client, context.Connect());
-  const auto result = flags.transacts
-                          ? Transact(client, operations, keyspaces, options)
-                          : client->UncheckedKeyspace(flags.keyspace).Batch(operations, options);
+  const auto result = flags.transacts ? Transact(client, operations, keyspaces, options)
+                                      : client->keyspace(flags.keyspace).Batch(operations, options);
   if (result.operations.empty()) {
     return context.Check(result);
   }

@@ -83,7 +83,7 @@ absl::Status RunDeleteMany(Context& context, const DataFlags& flags) {
   ASSIGN_OR_RETURN(const auto keys, TypedKeys(context, flags));
   ASSIGN_OR_RETURN(const auto options, AsUsage(WriteOptionsFrom(context, flags)));
   ASSIGN_OR_RETURN(client::Client* const client, context.Connect());
-  const client::Keyspace keyspace = client->UncheckedKeyspace(flags.keyspace);
+  const client::Keyspace keyspace = client->keyspace(flags.keyspace);
   Table table({"key", "existed"});
   auto all = Json::array();
   const absl::Status status = ForEachKey<client::WriteResult>(

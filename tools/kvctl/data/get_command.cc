@@ -104,7 +104,7 @@ absl::Status RunGet(Context& context, const DataFlags& flags) {
   ASSIGN_OR_RETURN(const auto options, AsUsage(ReadOptionsFrom(context, flags)));
   ASSIGN_OR_RETURN(client::Client* const client,
                    context.Connect(keys.size() == 1 ? Use::kOneRead : Use::kRequests));
-  const client::Keyspace keyspace = client->UncheckedKeyspace(flags.keyspace);
+  const client::Keyspace keyspace = client->keyspace(flags.keyspace);
   if (keys.size() > 1) {
     const absl::Status status = GetMany(context, flags, keyspace, keys, options);
     return KeepSession(context, flags, options.session, status);

@@ -103,7 +103,7 @@ absl::Status RunWrite(Context& context, const DataFlags& flags,
   ASSIGN_OR_RETURN(const auto options, AsUsage(WriteOptionsFrom(context, flags)));
   ASSIGN_OR_RETURN(client::Client* const client, context.Connect());
   const absl::Status status =
-      send({client->UncheckedKeyspace(flags.keyspace), std::move(key), std::move(value), options});
+      send({client->keyspace(flags.keyspace), std::move(key), std::move(value), options});
   return KeepSession(context, flags, options.session, status);
 }
 

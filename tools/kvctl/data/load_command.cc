@@ -197,7 +197,7 @@ absl::Status RunLoad(Context& context, LoadFlags flags) {
   std::signal(SIGTERM, OnSignal);
   std::signal(SIGINT, OnSignal);
   const auto began = SteadyClock::now();
-  Load load(client->UncheckedKeyspace(flags.keyspace), flags, context.options().timeout, journal);
+  Load load(client->keyspace(flags.keyspace), flags, context.options().timeout, journal);
   const LoadSummary summary = load.Run();
   PrintSummary(context, summary, std::chrono::duration<double>(SteadyClock::now() - began).count());
   if (const auto gave_up = load.gave_up(); !gave_up.ok()) {

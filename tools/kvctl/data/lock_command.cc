@@ -255,8 +255,7 @@ absl::Status RunLock(Context& context, const LockFlags& flags) {
   if (!CatchSignals({SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGUSR1, SIGUSR2})) {
     return CommandError(kExitRefused, "internal", "cannot create a pipe");
   }
-  return LockedRun(context, flags, std::move(order), client->UncheckedKeyspace(flags.keyspace))
-      .Run();
+  return LockedRun(context, flags, std::move(order), client->keyspace(flags.keyspace)).Run();
 }
 
 }  // namespace

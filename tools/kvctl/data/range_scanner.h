@@ -43,9 +43,7 @@ class RangeScanner {
   [[nodiscard]] const client::ScanRange& range() const { return range_; }
   // Whether the keyspace has a default ttl. Valid only after Open(true).
   [[nodiscard]] bool has_ttl() const { return has_ttl_; }
-  [[nodiscard]] client::Keyspace keyspace() const {
-    return client_->UncheckedKeyspace(flags_.keyspace);
-  }
+  [[nodiscard]] client::Keyspace keyspace() const { return client_->keyspace(flags_.keyspace); }
 
  private:
   Context& context_;

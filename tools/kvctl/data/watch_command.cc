@@ -334,7 +334,7 @@ absl::Status RunWatch(Context& context, const WatchFlags& flags) {
   options.resume_token = point->token;
   options.fail_on_gap = flags.fail_on_gap;
   options.keys_only = flags.keys_only;
-  client::Watch watch = client->UncheckedKeyspace(flags.keyspace).Watch(keys.range, options);
+  client::Watch watch = client->keyspace(flags.keyspace).Watch(keys.range, options);
   return WatchRun(context, flags, keys, *point).Run(watch);
 }
 

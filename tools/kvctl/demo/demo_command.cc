@@ -202,7 +202,7 @@ absl::Status Demo::Load() {
       {.timeout = kRequestTime})));
   client::WriteOptions options;
   options.timeout = kRequestTime;
-  const client::Keyspace keyspace = client_->UncheckedKeyspace(kKeyspace);
+  const client::Keyspace keyspace = client_->keyspace(kKeyspace);
   for (const auto& [key, value] : kRecords) {
     RETURN_IF_ERROR(context_.Check(keyspace.Put(key, value, options)));
   }

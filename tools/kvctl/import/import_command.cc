@@ -401,8 +401,8 @@ absl::Status RunImport(Context& context, const ImportFlags& flags) {
   if (!largest.ok()) {
     return InputError(context, largest.status(), {});
   }
-  return ImportRun(context, client->UncheckedKeyspace(flags.keyspace), flags, std::move(target),
-                   file.get(), form)
+  return ImportRun(context, client->keyspace(flags.keyspace), flags, std::move(target), file.get(),
+                   form)
       .Run(flags.resume);
 }
 
