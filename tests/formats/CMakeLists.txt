@@ -5,9 +5,7 @@ quorate_test(formats_test ONE_THREAD SOURCES golden_store_test.cc
 target_compile_definitions(formats_test PRIVATE
   QUORATE_GOLDEN_FOLDER="${CMAKE_CURRENT_SOURCE_DIR}")
 
-quorate_test(api_names_test ONE_THREAD SOURCES api_names_test.cc
-  DEPENDS quorate_http_translation quorate_kvctl quorate_node_options quorate_proto_kv_service
-          quorate_proto_manifest)
-target_compile_definitions(api_names_test PRIVATE
-  QUORATE_API_NAMES="${CMAKE_CURRENT_SOURCE_DIR}/api_names.txt"
-  QUORATE_METRICS_PAGE="${PROJECT_SOURCE_DIR}/docs/operating/metrics.md")
+quorate_test(proto_fields_test ONE_THREAD SOURCES proto_fields_test.cc
+  DEPENDS quorate_proto_kv_service quorate_proto_manifest fmt::fmt)
+target_compile_definitions(proto_fields_test PRIVATE
+  QUORATE_PROTO_FIELDS="${CMAKE_CURRENT_SOURCE_DIR}/proto_fields.txt")

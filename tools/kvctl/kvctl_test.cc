@@ -30,12 +30,18 @@ TEST(ExitCodeTest, IsAnApi) {
       {Reason::kNotAvailableYet, 1},  {Reason::kRefused, 1},        {Reason::kUnreachable, 3},
       {Reason::kDeadline, 3},         {Reason::kCannotServe, 8},    {Reason::kOverloaded, 1},
       {Reason::kRequestIdExpired, 1}, {Reason::kCorrupt, 1},        {Reason::kNotAuthorised, 7},
-      {Reason::kInternal, 1},         {Reason::kCancelled, 1},
+      {Reason::kInternal, 1},         {Reason::kCancelled, 1},      {Reason::kNotANumber, 1},
+      {Reason::kNumberOverflow, 1},
   };
   for (const auto& [reason, code] : table) {
     EXPECT_EQ(ExitCodeOf(Outcome::kNotDone, reason), code) << ReasonName(reason);
     EXPECT_EQ(ExitCodeOf(Outcome::kUnknown, reason), 6) << ReasonName(reason);
   }
+  EXPECT_EQ(kExitLockHeld, 9);
+  EXPECT_EQ(kExitLockLost, 10);
+  EXPECT_EQ(kExitDegraded, 11);
+  EXPECT_EQ(kExitCannotRun, 127);
+  EXPECT_EQ(kExitInterrupted, 130);
 }
 
 TEST(ReceiptTextTest, TellsWhoServedHowOldItIsAndWhoStoodIn) {

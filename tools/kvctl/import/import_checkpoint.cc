@@ -39,7 +39,7 @@ std::optional<Checkpoint> LoadCheckpoint(const std::string& path) {
   if (!(file >> mark.records >> mark.sum)) {
     return std::nullopt;
   }
-  file >> mark.if_absent;  // checkpoints of 0.2.0 end before it
+  file >> mark.if_absent;  // checkpoints up to 0.2.0 end before it
   return mark;
 }
 
