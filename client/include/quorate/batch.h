@@ -79,8 +79,7 @@ class BatchOperations {
                 .ttl = ttl});
   }
   // For atomic batches only: nothing is applied unless `condition` holds for `key`. A check writes
-  // nothing, but gives its batch a request id and the possible outcomes of a write. It needs
-  // feature level 12 on all nodes.
+  // nothing, but gives its batch a request id and the possible outcomes of a write.
   BatchOperations& Check(std::string key, const Condition& condition) {
     return Add(
         {.kind = BatchOperation::Kind::kCheck, .key = std::move(key), .condition = condition});

@@ -62,7 +62,7 @@ class Client {
   // Runs `function`, and applies its writes if it returns OK and nothing that it read has changed.
   // After a change it runs the function again, until the timeout (kOverloaded). If the function
   // returns an error, that is the result (kRefused), but only once its reads are validated too. It
-  // blocks, so it is refused inside a handler. Needs feature level 18 on all nodes.
+  // blocks, so it is refused inside a handler.
   [[nodiscard]] TransactionResult Transact(
       const std::function<absl::Status(Transaction&)>& function,
       const TransactionOptions& options = {});
@@ -123,8 +123,7 @@ class Client {
                                                     const PartitionMove& to,
                                                     const AdminOptions& options = {});
 
-  // Lists the cluster's running and waiting tasks, as the meta group's leader sees them. This call
-  // and the next two fail with kNotAvailableYet if the node's version lacks them.
+  // Lists the cluster's running and waiting tasks, as the meta group's leader sees them.
   [[nodiscard]] ListTasksResult ListTasks(const AdminOptions& options = {});
   // Explains why each node does or does not hold a replica of the partition.
   [[nodiscard]] ExplainPartitionResult ExplainPartition(const std::string& keyspace,

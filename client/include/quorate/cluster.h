@@ -33,7 +33,7 @@ struct Node {
 
 enum class Replication : uint8_t { kDefault, kRaft, kQuorum };
 // A keyspace with kRedis has one partition, and serves only Redis clients (kvd --resp). One with
-// kRedisCluster spreads their keys by slot. Both need feature level 23 on all nodes.
+// kRedisCluster spreads their keys by slot.
 enum class Routing : uint8_t { kDefault, kTag, kWhole, kRedis, kRedisCluster };
 enum class ScriptUse : uint8_t { kDefault, kOn, kOff };
 // kBuffered acknowledges a write once it is in a majority's page caches. If a majority loses power,
@@ -76,29 +76,28 @@ struct Policy {
   OnPartition on_partition = OnPartition::kDefault;  // quorum keyspaces: default strict
   Conflict conflict = Conflict::kDefault;            // quorum keyspaces: default lww; fixed
   // The ttl of writes that set none; at most kTtlMax. A change affects only later writes. It
-  // excludes `atomic` and kSiblings, and needs feature level 12 on all nodes. Unset means no ttl,
-  // except in Client::AlterKeyspace, where unset keeps the current one and kNeverExpires removes
-  // it.
+  // excludes `atomic` and kSiblings. Unset means no ttl, except in Client::AlterKeyspace, where
+  // unset keeps the current one and kNeverExpires removes it.
   std::optional<std::chrono::milliseconds> ttl{};
   // How long each replica of a raft keyspace retains changes for resuming watches: 1 s to kTtlMax.
-  // Each write is stored twice for that time. Needs feature level 13 on all nodes. Unset means off,
-  // except in Client::AlterKeyspace, where unset keeps the current value and zero turns it off.
+  // Each write is stored twice for that time. Unset means off, except in Client::AlterKeyspace,
+  // where unset keeps the current value and zero turns it off.
   std::optional<std::chrono::milliseconds> changes{};
   // The keyspace gets more partitions by itself once its average one takes more than this on a
-  // disk: at least 1 MiB. Needs feature level 20 on all nodes. Unset and zero are as for `changes`.
+  // disk: at least 1 MiB. Unset and zero are as for `changes`.
   std::optional<uint64_t> split_above_bytes{};
   // In a Redis keyspace: whether Lua scripts may run. Only an admin of "*" can turn them on. Unset
   // means off, except in Client::AlterKeyspace, where it keeps the current value.
   std::optional<ScriptUse> scripts{};
   // Makes a raft keyspace a cache, which deletes its coldest keys to stay within `budget_bytes`.
-  // It is fixed, and needs feature level 23 on all nodes. In Client::AlterKeyspace, each of these
-  // three keeps its current value if it is unset.
+  // It is fixed. In Client::AlterKeyspace, each of these three keeps its current value if it is
+  // unset.
   std::optional<Eviction> evict{};
   std::optional<uint64_t> budget_bytes{};  // of keys and values; each partition gets an equal share
   std::optional<bool> evict_only_ttl{};    // keys without a ttl are never evicted
   // If not empty, replicas and hints are stored only in these regions, and `replicas` is their sum.
-  // The first is the home, which has the leaders. This and `read_replicas` need feature level 24 on
-  // all nodes. Client::AlterKeyspace keeps them; `kvctl keyspace alter` changes them.
+  // The first is the home, which has the leaders. Client::AlterKeyspace keeps this and
+  // `read_replicas`; `kvctl keyspace alter` changes them.
   std::vector<RegionCount> regions{};
   // Raft keyspaces: replicas in other regions that serve weak reads and watches, and do not vote.
   std::vector<RegionCount> read_replicas{};
@@ -199,7 +198,7 @@ struct PeerView {
   // The two nodes' cluster states have diverged, so neither accepts the other's. `alive` is false.
   bool other_history = false;
   uint64_t relay_node = 0;  // the direct link is cut, and messages go through this node; 0: none
-  // The lowest recent one, rounded down to 5 ms. Nodes up to 0.3.0 report none.
+  // The lowest recent one, rounded down to 5 ms. Unset if the peer was never heard.
   std::optional<std::chrono::milliseconds> round_trip{};
 };
 
@@ -243,9 +242,9 @@ struct NodeStatus {
   bool leads_meta = false;  // it leads the meta group, and the group can commit
   // How far its clock is ahead of the median of the nodes that it hears; unset if it hears none.
   std::optional<std::chrono::milliseconds> clock_offset{};
-  // Filled by Client::NodeSettingsAsync. Empty if the node's version does not report settings.
+  // Filled by Client::NodeSettingsAsync.
   std::vector<NodeSetting> settings{};
-  // errors_total without absent keys and false conditions; nodes up to 0.2.0 include them.
+  // errors_total without absent keys and false conditions.
   uint64_t failures_total = 0;
   uint64_t disk_total_bytes = 0;  // of the volume that holds its data; 0: unknown
   uint64_t disk_free_bytes = 0;
@@ -300,7 +299,7 @@ struct ReplicaStatus {
   // The term of the entry at last_index. The log with the higher last term is more up to date; with
   // equal terms, the longer one is.
   uint64_t last_term = 0;
-  // Filled by Client::ReplicaSizesAsync. Unset if unreadable, or if the node is too old to say.
+  // Filled by Client::ReplicaSizesAsync. Unset if the replica is unreadable.
   std::optional<ReplicaSize> size{};
   // From a leader: the incarnations that can take no writes until they have received a snapshot.
   std::vector<uint64_t> awaiting_snapshot{};
@@ -376,7 +375,7 @@ struct DrainNodeResult : Result {
   bool changed = false;              // false if the node was already in that state
   std::vector<PartitionMove> moves;  // replicas that wait to be moved away
   // Set by RemoveNode: the first 1,000 partitions that have no replica on any remaining node, and
-  // their total number. A meta leader of an older version reports none.
+  // their total number.
   std::vector<PartitionName> last_copies{};
   uint64_t last_copies_total = 0;
 };

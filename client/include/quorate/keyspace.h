@@ -71,8 +71,7 @@ class Keyspace {
   // Makes the key expire options.ttl from now, sooner or later than before, and keeps its value and
   // version. kNeverExpires removes the expiry. An unset ttl means the keyspace's (kInvalidArgument
   // if it has none). An absent key is kNotDone with kKeyNotFound, or with kConditionFalse if there
-  // is a condition; if_absent is refused. Needs a raft keyspace, and fails with kNotAvailableYet
-  // until all nodes have feature level 12.
+  // is a condition; if_absent is refused. Needs a raft keyspace.
   [[nodiscard]] WriteResult Touch(std::string_view key, const WriteOptions& options) const;
   void TouchAsync(std::string_view key, const WriteOptions& options,
                   Handler<WriteResult> handler) const;
@@ -137,7 +136,7 @@ class Keyspace {
 
   // Streams the current state of these keys, then each committed change once, in its partition's
   // order. Any gap is reported. A watch has no timeout and does not count as in flight. It needs a
-  // raft keyspace, and fails with kNotAvailableYet until all nodes have feature level 13.
+  // raft keyspace.
   [[nodiscard]] client::Watch Watch(const WatchRange& range,
                                     const WatchOptions& options = {}) const;
   [[nodiscard]] Subscription WatchAsync(const WatchRange& range, const WatchOptions& options,

@@ -119,7 +119,6 @@ struct ReadOptions {
 struct Condition {
   bool if_absent = false;
   std::optional<Version> if_version{};
-  // These two need feature level 12 on all nodes; below it the write is kNotAvailableYet.
   bool if_present = false;
   // The key must hold exactly this value, which may be empty. It counts towards byte limits, and
   // together with the written value must not exceed kValueBytesMax.
@@ -147,8 +146,7 @@ struct WriteOptions {
   // Put replaces none, and a Delete removes all.
   std::string context{};
   // For Put and Touch: the time until the key expires, at most kTtlMax. Unset means Policy::ttl.
-  // Either replaces the key's previous expiry. A positive ttl needs feature level 12 on all nodes;
-  // below that, the write fails with kNotAvailableYet and is never stored without its ttl.
+  // Either replaces the key's previous expiry.
   std::optional<std::chrono::milliseconds> ttl{};
 };
 
@@ -190,7 +188,7 @@ struct ScanOptions {
   ReadMode read = ReadMode::kDefault;
   // As ReadOptions::staleness_bound.
   std::chrono::milliseconds staleness_bound{0};
-  // Scans in descending order. Fails with kNotAvailableYet until all nodes have feature level 15.
+  // Scans in descending order.
   bool reverse = false;
   // As ReadOptions::quorum.
   QuorumSize quorum = QuorumSize::kDefault;
