@@ -88,7 +88,7 @@ class ScenarioTest(LibraryTest):
                 sent = self.relays[0].requests = []
                 expect(driver, "k", one("put", "k", "v", ttl_ms=60_000))
                 (header,) = [data.PutRequest.FromString(request).header for name, request in sent if name == "Put"]
-                self.assertEqual(header.fence, 2**63 + 12)
+                self.assertEqual(header.fence, 0)
                 self.assertEqual(f"{header.cluster:016x}", self.nodes.status()["cluster_id"][:16])
                 self.assertTrue(began_us - 1e6 < header.request_id.cluster_time_us < time.time() * 1e6 + 1e6)
                 session = expect(driver, "k", one("put", "k", "v", options={"session": ""}))["session"]

@@ -9,6 +9,7 @@
 #include "absl/functional/function_ref.h"
 #include "client/src/admin/policy_knobs.h"
 #include "fmt/format.h"
+#include "proto/feature_level.h"
 #include "tools/kvctl/admin/cluster_survivor.h"
 #include "tools/kvctl/admin/policy_text.h"
 #include "tools/kvctl/admin/region_outlook.h"
@@ -409,19 +410,28 @@ void AddTaskFindings(const NodeStatuses& answers, std::vector<Finding>* findings
   }
 }
 
-// Lists the nodes with a lower feature level than others, or returns "".
-std::string NodesBehind(const std::vector<client::Node>& nodes) {
+// Adds the nodes that have a lower feature level than others.
+void AddUpgradeFindings(const std::vector<client::Node>& nodes, std::vector<Finding>* findings) {
   uint32_t highest = 0;
   for (const client::Node& node : nodes) {
     highest = std::max(highest, node.feature_level);
   }
-  std::string behind;
   for (const client::Node& node : nodes) {
-    if (!node.removed && node.feature_level < highest) {
-      behind += fmt::format("{}{}", behind.empty() ? "" : ", ", node.id);
+    if (node.removed || node.feature_level == highest) {
+      continue;
+    }
+    if (node.feature_level < kFeatureLevelOldest) {
+      findings->push_back(
+          {Health::kUnavailable, fmt::format("node {} has not started with {} or later: upgraded "
+                                             "nodes serve nothing until it does, or is removed",
+                                             node.id, kOldestRelease)});
+    } else {
+      findings->push_back(
+          {Health::kHealthy, fmt::format("node {} runs an earlier version: newer features are "
+                                         "unavailable until it is upgraded",
+                                         node.id)});
     }
   }
-  return behind;
 }
 
 }  // namespace
@@ -448,13 +458,7 @@ std::vector<Finding> FindingsOf(const NodeStatuses& answers) {
   }
   AddLinkFindings(answers, &findings);
   AddTaskFindings(answers, &findings);
-  if (const std::string behind = NodesBehind(answers.state.nodes); !behind.empty()) {
-    findings.push_back(
-        {Health::kHealthy,
-         fmt::format(
-             "node {} runs an earlier version: newer features are unavailable until it is upgraded",
-             behind)});
-  }
+  AddUpgradeFindings(answers.state.nodes, &findings);
   if (hints > 0) {
     findings.push_back(
         {Health::kHealthy,

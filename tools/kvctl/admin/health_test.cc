@@ -56,6 +56,14 @@ TEST_F(HealthTest, GetsWorseWithEachNodeThatIsLost) {
   EXPECT_THAT(text(), HasSubstr("NO REPLICA answers for 1 partition: orders/0"));
 }
 
+TEST_F(HealthTest, AClusterThatWaitsForTheUpgradeOfANodeIsUnavailable) {
+  for (client::Node& node : answers_.state.nodes) {
+    node.feature_level = node.id == 3 ? 21 : 25;
+  }
+  EXPECT_EQ(health(), Health::kUnavailable);
+  EXPECT_THAT(text(), HasSubstr("node 3 has not started with 0.4.0 or later"));
+}
+
 TEST_F(HealthTest, ANodeWhoseStoreFailedIsNoPartOfAMajority) {
   Silence(3);
   answers_.statuses[1].node.ready = false;
