@@ -13,7 +13,7 @@ import overload
 import repair
 import resp_client
 from applications import Application
-from cluster import BIN, PATIENCE_S, wait_until
+from cluster import PATIENCE_S, wait_until
 
 # Each repartitioning starts a full backup, and each fault may keep one from being complete.
 GAP_S_MAX = 600
@@ -46,30 +46,27 @@ def redis_records(endpoint: str) -> set[str]:
 
 
 class BackupFollower(Application):
-    """Restarts the command when it exits, as the manual says that a supervisor should, and for a new keyspace."""
+    """Restarts the command when it exits, as the manual says that a supervisor should."""
 
     pause_s = 1
 
     def __init__(self, run: Any, programs: str) -> None:
         super().__init__(run, run.keyspaces[0])
         self.store, self.log_path = os.path.join(run.cluster.folder, "backups"), run.path("backup-follow.log")
+        # For a keyspace that is saved, the nodes keep an hour of writes.
         self.command = [os.path.join(programs, "kvctl"), "--output", "jsonl", "backup", "follow", self.store,
-                        "--interval", "5s", "--full-every", "10m"]
-        self.is_released = programs != BIN
+                        "--interval", "5s", "--full-every", "10m", "--keep", "2", "--exclude", overload.KEYSPACE]
         self.begun = time.time()
         self.process: subprocess.Popen[bytes] | None = None
 
     def step(self) -> None:
-        # For a keyspace that is saved, the nodes keep an hour of writes. 0.3.0 cannot exclude one, but takes names.
-        more = self.run.keyspaces if self.is_released else ["--keep", "2", "--exclude", overload.KEYSPACE]
-        command, code = self.command + more, self.process.poll() if self.process else 0
+        code = self.process.poll() if self.process else 0
         if code is not None and (code < 0 or code == cluster.USAGE):
             raise AssertionError(f"kvctl backup follow ended with {code}: {self.log_path}")
-        if code is not None or (self.process and self.process.args != command):
-            self.kill()
+        if code is not None:
             self.counts["starts"] += 1
             with open(self.log_path, "ab") as log:
-                self.process = children.start(command, stdout=log, stderr=log)
+                self.process = children.start(self.command, stdout=log, stderr=log)
 
     def snapshots(self) -> list[float]:
         """The times of those that lack nothing."""

@@ -15,6 +15,7 @@ import limits  # noqa: E402
 import matrix  # noqa: E402
 import nemeses  # noqa: E402
 import regions  # noqa: E402
+import released  # noqa: E402
 import wired  # noqa: E402
 from clients import WORKLOADS  # noqa: E402
 from cluster import SEVERAL_LOOPS, TREE, missing_program  # noqa: E402
@@ -58,8 +59,8 @@ def parse(arguments):
     parser.add_argument("--soak", action="store_true",
                         help="all features at once on six nodes in three regions, by default for an hour; it also "
                              "restores a backup, and judges whether the nodes' memory, threads, files and disk level off")
-    parser.add_argument("--upgrade-from", choices=["0.3.0"], metavar="RELEASE",
-                        help="with --soak: the nodes begin as 0.3.0, whose libraries and kvctl stay in use")
+    parser.add_argument("--upgrade-from", choices=[released.VERSION], metavar="RELEASE",
+                        help=f"with --soak: the nodes begin as {released.VERSION}, whose libraries and kvctl stay in use")
     parser.add_argument("--proxies", action="store_true",
                         help="nodes speak through TCP proxies, as they do where the system gives them no networks of "
                              "their own")

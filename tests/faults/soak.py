@@ -19,14 +19,16 @@ from cluster import BIN, PATIENCE_S, until_served, wait_until
 from resources import Resources
 from run import CALM_S, KEYSPACE, Run, RunOptions
 
-# The keyspaces that 0.3.0 can have too. `latest` gets local quorums with its regions.
-FIRST = {KEYSPACE: WORKLOADS["register"].parts[0], "latest": Part("latest", (QUORUM,)),
-         "sloppy": WORKLOADS["pacelc"].parts[2],
-         **{name: WORKLOADS[name].parts[0]
-            for name in ("append-across", "bank-across", "session", "quorum", "siblings")}}
-# The keys of the history have no ttl, so the cache must evict only those of CacheUser.
-LATER = {"redis": WORKLOADS["redis"].parts[0],
-         "cache": Part("register", (("--evict", "lru", "--evict-only-ttl", "--budget", str(CacheUser.BUDGET_BYTES)),))}
+# The checked histories, by keyspace.
+HISTORIES = {
+    KEYSPACE: WORKLOADS["register"].parts[0],
+    "latest": Part("latest", (QUORUM,)),  # it gets local quorums with its regions
+    "sloppy": WORKLOADS["pacelc"].parts[2],
+    **{name: WORKLOADS[name].parts[0]
+       for name in ("append-across", "bank-across", "session", "quorum", "siblings", "redis")},
+    # The keys of the history have no ttl, so the cache must evict only those of CacheUser.
+    "cache": Part("register", (("--evict", "lru", "--evict-only-ttl", "--budget", str(CacheUser.BUDGET_BYTES)),)),
+}
 COUNTERS, LIBRARIES = "counters", ("python", "node")
 # Up to this length a soak has the pace of other runs. A longer one has the same number of faults of each kind.
 SECONDS_AT_FULL_PACE = 240
@@ -38,7 +40,7 @@ def lacking(upgrade_from: str | None) -> str | None:
     if not (released.ROOT / "client/node/dist/index.js").is_file():
         raise SystemExit("the Node.js library is not built; `tools/check setup typescript` does that")
     try:
-        if upgrade_from and not released.folder(released.RELEASES[upgrade_from]).is_dir():
+        if upgrade_from and not released.folder().is_dir():
             raise SystemExit(f"{upgrade_from} is not built; tests/integration/released.py does that")
     except released.Missing as missing:
         return str(missing)
@@ -55,21 +57,18 @@ def too_little(counts: dict[str, Any]) -> str | None:
 class Soak(Run):
 
     def __init__(self, options: RunOptions, folder: str) -> None:
-        super().__init__(options, folder, Workload("all features", (*FIRST.values(), *LATER.values())))
+        super().__init__(options, folder, Workload("all features", tuple(HISTORIES.values())))
         self.calm_s = [each * max(1, options.seconds / SECONDS_AT_FULL_PACE) for each in CALM_S]
-        self.release = released.RELEASES[options.upgrade_from] if options.upgrade_from else None
-        self.first_programs = str(released.folder(self.release)) if self.release else BIN
+        self.first_programs = str(released.folder()) if options.upgrade_from else BIN
         self.programs = [BIN, self.first_programs]
         self.keyspaces = []
         self.clients: dict[str, Any] = {}  # by name
-        self.unplaced: dict[str, tuple[str, ...]] = {}  # keyspaces of the release, and their policies
 
     def prepare(self, node: Any) -> None:
         regions.give_zone(node, self.nodes)
         nemeses.prepare(node, self.needed)
         node.programs = self.first_programs
-        if not self.release:
-            self.give_redis_port(node, "redis")
+        self.give_redis_port(node, "redis")
 
     def work(self) -> list[Any]:
         self.begun = time.monotonic()
@@ -77,15 +76,15 @@ class Soak(Run):
         self.operate("cluster", "set", "--keep-dropped", "1m")
         wait_until(lambda: overload.create_keyspace(self), PATIENCE_S, "the keyspace that the backup excludes is there")
         try:
-            self.start_first_clients()
+            self.start_clients()
             backup = self.add("backup", BackupFollower(self, self.first_programs))
-            if self.release:
-                self.upgrade(self.options.seconds / 3)
-            self.start_later_clients()
+            upgrade_s = self.options.seconds / 3 if self.options.upgrade_from else 0
+            if upgrade_s:
+                self.upgrade(upgrade_s)
             for node in self.nodes[:len(regions.NAMES)]:
                 node.is_spared = True
             resources = self.add("resources", Resources(self))
-            self.break_things(self.clients.values(), self.options.seconds * (2 / 3 if self.release else 1))
+            self.break_things(self.clients.values(), self.options.seconds - upgrade_s)
             others = [each for each in self.clients.values() if each not in (resources, backup)]
             ended = {resources: resources.finish()}
             with concurrent.futures.ThreadPoolExecutor(len(others)) as pool:
@@ -109,37 +108,25 @@ class Soak(Run):
         return clients
 
     def add_keyspace(self, keyspace: str, policy: tuple[str, ...]) -> None:
-        if any(node.programs != BIN for node in self.nodes):
-            self.unplaced[keyspace] = policy
-        else:
-            policy = (*policy, *regions.flags_for(policy, self.rng))
-        self.create(keyspace, policy)
+        self.create(keyspace, (*policy, *regions.flags_for(policy, self.rng)))
         self.keyspaces.append(keyspace)
 
-    def add_histories(self, parts: dict[str, Part], guest_programs: str) -> None:
-        """Each has one client outside the cluster, and one that is cut off with a node."""
-        for keyspace, part in parts.items():
+    def start_clients(self) -> None:
+        """Each history has one client outside the cluster, and one that is cut off with a node."""
+        for keyspace, part in HISTORIES.items():
             self.add_keyspace(keyspace, self.rng.choice(part.policies))
             self.add(keyspace, Clients(self, part, keyspace), [self.nodes[len(self.keyspaces) % len(self.nodes)]],
-                     guest_programs)
-
-    def start_first_clients(self) -> None:
-        self.add_histories(FIRST, self.first_programs)
+                     self.first_programs)
+        self.add("cache user", CacheUser(self, "cache"))
+        self.add("job queue", JobQueue(self, "redis"))
         self.add_keyspace(COUNTERS, ())
         for library in LIBRARIES:
             self.add(library, Counter(self, COUNTERS, library))
-        if self.release:
+        if self.options.upgrade_from:
             tree = self.cluster.folder
-            released.unpack_packages(self.release, pathlib.Path(tree))
+            released.unpack_packages(pathlib.Path(tree))
             for library in LIBRARIES:
                 self.add(f"{library} {self.options.upgrade_from}", Counter(self, COUNTERS, library, tree))
-
-    def start_later_clients(self) -> None:
-        for keyspace, policy in self.unplaced.items():
-            self.operate("keyspace", "alter", keyspace, *regions.flags_for(policy, self.rng), "--yes")
-        self.add_histories(LATER, BIN)
-        self.add("cache user", CacheUser(self, "cache"))
-        self.add("job queue", JobQueue(self, "redis"))
 
     def upgrade(self, seconds: float) -> None:
         """Faults come between two nodes' turns. As the manual says, each turn waits for a whole cluster."""
@@ -149,7 +136,6 @@ class Soak(Run):
             if (code := node.stop()[0]) != 0:
                 raise AssertionError(f"{node.name} ended with {code} at SIGTERM")
             node.programs = BIN
-            self.give_redis_port(node, "redis")
             node.start()
             node.wait_ready()
         self.first_counted = len(self.faults)  # faults of the older nodes say little about today's

@@ -83,7 +83,7 @@ class FaultsTest(ClusterTest):
     def test_usage(self):
         for words in (("--workload", "nonsense"), ("--nemesis", "kill,nonsense"), ("--script", "/bin/true"),
                       ("--nemesis", "kill,ring", "--nodes", "3"), ("--nemesis", "move", "--nodes", "3"),
-                      ("--soak", "--workload", "bank"), ("--soak", "--nodes", "3"), ("--upgrade-from", "0.3.0"),
+                      ("--soak", "--workload", "bank"), ("--soak", "--nodes", "3"), ("--upgrade-from", "0.4.0"),
                       ("--workload", "redis", "--endpoints", "a:1"),
                       ("--nemesis", "script"), ("--matrix", "--workload", "bank"), ("--matrix", "--endpoints", "a:1"),
                       ("--endpoints", "a:1", "--nemesis", "kill"), ("--endpoints", "a:1", "--script", "not-there")):

@@ -13,7 +13,6 @@ import libraries_test
 import released
 from cluster import PATIENCE_S
 
-RELEASE = released.RELEASES["0.3.0"]
 SCENARIOS = "tests/integration/library_scenarios.py"
 
 
@@ -21,11 +20,11 @@ class ReleasedPackagesTest(libraries.LibraryTest):
 
     def setUp(self):
         try:
-            released.require_commit(RELEASE)
+            released.require_commit()
         except released.Missing as missing:
             self.skipTest(f"missing capability: {missing}")
         self.tree = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="quorate-test-")))
-        released.unpack(RELEASE, self.tree, SCENARIOS, *released.DRIVERS)
+        released.unpack(self.tree, SCENARIOS, *released.DRIVERS)
         self.enterContext(mock.patch.dict(libraries.ENVIRONMENT, PYTHONPATH=str(self.tree / "client/python")))
 
     def play_scenarios(self):
@@ -33,11 +32,11 @@ class ReleasedPackagesTest(libraries.LibraryTest):
         libraries_test.play(self, runpy.run_path(str(self.tree / SCENARIOS))["SCENARIOS"])
 
     def test_released_packages_play_their_scenarios(self):
-        released.unpack_packages(RELEASE, self.tree)
+        released.unpack_packages(self.tree)
         self.play_scenarios()
 
     def test_released_packages_pass_their_own_tests(self):
-        released.unpack_packages(RELEASE, self.tree)
+        released.unpack_packages(self.tree)
         self.start_cluster(relayed=False)
         for command in ([*libraries.PYTHON, "../python/tests/library_test.py"], ["node", "tests/library.test.js"]):
             subprocess.run(command, cwd=self.tree / "client/node", timeout=3 * PATIENCE_S, check=True,

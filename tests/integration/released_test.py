@@ -1,22 +1,21 @@
-"""kvd, kvctl and a client program of each released commit (released.py) work beside today's, both ways, while a
-cluster is upgraded one node at a time; and today's kvd opens their data folders whole."""
+"""kvd, kvctl and a client program of the release in released.py work beside today's, both ways, while a cluster is
+upgraded one node at a time; and each kvd opens the other's data folder whole."""
 
 import copy
 import json
 import os
-import pathlib
-import re
 import signal
 import subprocess
 import time
 
 import cluster
 import released
-import resp_client
-from cluster import CONDITION_FALSE, DONE, NOT_FOUND, PATIENCE_S, REFUSED, ClusterTest, wait_until
+from cluster import CONDITION_FALSE, DONE, NOT_FOUND, PATIENCE_S, ClusterTest, wait_until
 from flood import end_process
+from golden_cluster import wait_for_equal_replicas
 from history import operations
 from journal import acknowledged, check_stored, outcomes
+from resp_client import Client
 
 OLD, NEW = "old", "new"
 QUORUM = ("--replication", "quorum")
@@ -24,14 +23,14 @@ QUORUM = ("--replication", "quorum")
 # than there are nodes can move, and no other node mends what has one.
 KEPT = {"single": (1, ()), "pair": (2, QUORUM), "orders": (3, ()),
         "notes": (3, (*QUORUM, "--conflict", "siblings", "--on-partition", "sloppy"))}
-# Under load all the time: name → workload of history_load, and the policy.
-BUSY = {"raft": ("register", ()), "quorum": ("quorum", (*QUORUM, "--atomic"))}
+# Under load all the time: name → workload of history_load, its checker, and the policy.
+BUSY = {"raft": ("register", "counter", ()), "quorum": ("quorum", "register", (*QUORUM, "--atomic")),
+        "lists": ("append-across", "append", ()),
+        "redis": ("redis", "redis", ("--routing", "redis-cluster", "--scripts", "on"))}
 # Whose `kvctl load` writes keys there that nothing overwrites. It never pauses, so more of them slow all else.
 LOADER = {"raft": OLD, "quorum": NEW}
 RECORDS = 100
-HOUR_MS = 3_600_000
-FEATURE_LEVEL = int(re.search(r"kFeatureLevelKnown = (\d+)",
-                              (released.ROOT / "server/replication/feature_level.h").read_text()).group(1))
+CHUNKED_BYTES = 2 << 20
 
 
 def lines_of(*records):
@@ -52,11 +51,11 @@ def json_names(value, path=""):
 
 
 class ReleasedTest(ClusterTest):
-    release = released.RELEASES["0.1.0"]
+    rates = iter(range(10**6, 10**7))
 
     def setUp(self):
         try:
-            self.programs = {OLD: str(released.folder(self.release)), NEW: cluster.BIN}
+            self.programs = {OLD: str(released.folder()), NEW: cluster.BIN}
         except released.Missing as missing:
             self.skipTest(f"missing capability: {missing}")
         if not os.path.isdir(self.programs[OLD]):
@@ -66,6 +65,7 @@ class ReleasedTest(ClusterTest):
 
     def start_old_cluster(self, count):
         self.cluster = self.new_cluster(count)
+        self.cluster.enable_resp()
         self.users = {version: copy.copy(self.cluster) for version in self.programs}
         for version, user in self.users.items():
             user.programs = self.programs[version]
@@ -75,6 +75,8 @@ class ReleasedTest(ClusterTest):
         wait_until(lambda: len(self.users[OLD].status()["meta_nodes"]) == count, PATIENCE_S, "all nodes vote")
         self.ids = {node: each["id"] for each in self.users[OLD].status()["nodes"] for node in self.cluster.nodes
                     if node.address == each["address"]}
+        # change() must know where the replicas are.
+        self.kvctl(OLD, "cluster", "set", "--balance", "off")
 
     def kvctl(self, version, *words, code=DONE, **options):
         """For what may be done twice."""
@@ -129,14 +131,16 @@ class ReleasedTest(ClusterTest):
     def path(self, *words):
         return os.path.join(self.cluster.folder, "-".join(words))
 
-    def begin_history(self, name, workload, policy=()):
+    def begin_history(self, name, workload, policy):
         """Old and new client programs use the same keys, and what they saw is judged as one history."""
         addresses = ",".join(node.address for node in self.cluster.nodes)
+        redis_addresses = ",".join(f"{node.host}:{node.resp_port}" for node in self.cluster.nodes)
         self.users[OLD].create_keyspace(name, "--partitions", "2", *policy)
         for version, role in ((NEW, ("--with", self.path("history", name, OLD))), (OLD, ("--guest", "1:old"))):
             load = self.begin(("history", name, version), [
                 os.path.join(self.programs[version], "history_load"), addresses, name,
-                self.path("history", name, version), "1", "--workload", workload, "--users", "2", *role])
+                self.path("history", name, version), "1", "--workload", workload, "--users", "2", *role,
+                *(("--resp", redis_addresses) if workload == "redis" else ())])
             self.assertEqual(load.stdout.readline(), b"ready\n")
 
     def end_history(self, name, checker):
@@ -151,22 +155,24 @@ class ReleasedTest(ClusterTest):
                              f"{name}, {stage}: one of the client programs got nothing done")
 
     def begin_loads(self):
-        for name, (workload, policy) in BUSY.items():
+        for name, (workload, _, policy) in BUSY.items():
             self.begin_history(name, workload, policy)
-            self.begin(("journal", name), self.users[LOADER[name]].kvctl_command(
+        for name, version in LOADER.items():
+            self.begin(("journal", name), self.users[version].kvctl_command(
                 "load", name, "--clients", "1", "--seconds", "3600", "--journal", self.path("journal", name)))
 
     def end_loads(self):
-        for name in BUSY:
+        for name in LOADER:
             print(name, self.end(("journal", name)), flush=True)
-        for name in BUSY:
-            self.end_history(name, "counter" if name == "raft" else "register")
+        for name, (_, checker, _) in BUSY.items():
+            self.end_history(name, checker)
+        for name in LOADER:
             check_stored(self, outcomes(self.path("journal", name)), self.users[NEW].export(name))
 
     def stage(self, name):
         """With the nodes as they are now, old and new programs all get their work done."""
         begun = time.monotonic_ns()
-        journals = [self.path("journal", name) for name in BUSY]
+        journals = [self.path("journal", name) for name in LOADER]
         wait_until(lambda: all(map(os.path.exists, journals)), PATIENCE_S, "the loads have begun")
         goals = {journal: acknowledged(journal) + 20 for journal in journals}
         for writer, reader in ((OLD, NEW), (NEW, OLD)):
@@ -183,7 +189,7 @@ class ReleasedTest(ClusterTest):
 
     def use(self, key, writer, reader):
         """Versions and request ids of one kvctl are good for the other."""
-        for name in BUSY:
+        for name in ("raft", "quorum"):
             self.kvctl(writer, "put", name, key, "first")
             self.assertEqual(self.kvctl(reader, "get", name, key).json()["value"], "first")
         swap = ("put", "raft", key, "2", "--if-version", self.kvctl(writer, "get", "raft", key).json()["version"])
@@ -233,65 +239,86 @@ class ReleasedTest(ClusterTest):
             target, = set(ids) - set(holders)
             self.move(version, "pair", lone if lone in holders else holders[0], target)
 
-    def assert_replicas_equal(self, keyspace):
-        def are_equal():
-            partitions = self.kvctl(NEW, "partition", "list", keyspace, "--checksum").json()["partitions"]
-            self.assertEqual([each for p in partitions for each in p["replicas"] if each["fault"]], [])
-            sums = [{each["checksum"] for each in partition["replicas"]} for partition in partitions]
-            return all(len(each) == 1 and None not in each for each in sums)
-        wait_until(are_equal, PATIENCE_S, f"the replicas of {keyspace} are equal")
-
-    def wait_for_level(self):
-        """Until nodes use what only the new version knows: from the first change after all have said so."""
-        wait_until(lambda: all(node["feature_level"] == FEATURE_LEVEL for node in self.users[NEW].status()["nodes"]),
-                   PATIENCE_S, "all nodes have said what they know")
-        self.users[OLD].create_keyspace("upgraded", "--partitions", "1")
-
-    def assert_expiry_is_refused(self, name):
-        """An old node would store for ever what it was given with a ttl, and scan upwards when asked for the
-        reverse. In the keyspaces that change() has made."""
-        raft, quorum = f"{name}-{OLD}", f"{name}-{NEW}"
-        for node in self.cluster.nodes:
-            # The client goes on to the leader, whichever node it begins with.
-            self.kvctl(NEW, "partition", "transfer-leader", raft, "0", "--to", str(self.ids[node]))
-            for words in (("put", raft, "brief", "value"), ("put", quorum, "brief", "value"), ("touch", raft, "key"),
-                          ("keyspace", "create", "brief"), ("keyspace", "alter", raft),
-                          ("scan", raft), ("scan", quorum)):
-                flag = ("--reverse",) if words[0] == "scan" else ("--ttl", "1h")
-                refused = self.kvctl(NEW, *words, *flag, endpoints=[node], code=REFUSED)
-                error = json.loads(refused.errors)["error"]
-                self.assertEqual((error["outcome"], error["reason"]), ("not-done", "not-available-yet"), refused)
-        for keyspace in (raft, quorum):
-            self.assertEqual(self.scan(NEW, keyspace), self.kept[keyspace])
-        self.assertEqual(self.time_left(raft, "key"), 0)
-        self.kvctl(NEW, "keyspace", "describe", "brief", code=NOT_FOUND)
-        self.assertNotIn("ttl_ms", self.kvctl(NEW, "keyspace", "describe", raft).json())
-
     def assert_features_while_mixed(self, name):
-        self.assert_expiry_is_refused(name)
+        """Both versions have the same feature level, so nothing is refused."""
+        self.assert_each_node_leads(name)
+        self.assert_redis_works(name)
+        self.assert_transactions_work(name)
+        for maker, restorer in ((OLD, NEW), (NEW, OLD)):
+            self.assert_backup_restores(f"{name}-by-{maker}", maker, restorer)
 
-    def assert_repartitioning_while_mixed(self):
-        self.assertIn("not-available-yet",
-                      self.kvctl(NEW, "keyspace", "alter", "raft", "--partitions", "8", code=REFUSED).errors)
+    def assert_each_node_leads(self, name):
+        """Expiry, reverse scans, locks, watches and quotas work whichever node leads, and each kvctl resumes the
+        other's watch."""
+        self.users[OLD].create_keyspace(name, "--partitions", "1", "--changes", "1h")
+        watch = ("watch", name, "brief", "--resume-file", self.path("resume", name), "--fail-on-gap")
+        self.kvctl(OLD, *watch, "--until-ready")
+        for node in self.cluster.nodes:
+            self.kvctl(NEW, "partition", "transfer-leader", name, "0", "--to", str(self.ids[node]))
+            for writer, reader in ((OLD, NEW), (NEW, OLD)):
+                self.kvctl(writer, "put", name, "brief", "value", "--ttl", "1ms", "--request-id", new_request_id())
+                events = self.kvctl(reader, *watch, "--count", "2", output="jsonl").output.splitlines()
+                self.assertEqual([json.loads(event)["kind"] for event in events], ["put", "expire"])
+                self.kvctl(writer, "lock", name, "lock", "--ttl", "5m", "--", "true")
+                records = self.kvctl(reader, "scan", "pair", "--reverse", output="jsonl").output.splitlines()
+                self.assertTrue([json.loads(record) for record in reversed(records)] == self.kept["pair"])
+                rate = next(self.rates)
+                self.kvctl(writer, "quota", "set", name, "--operations", str(rate))
+                for each in self.cluster.nodes:
+                    wait_until(lambda: str(rate) in self.kvctl(reader, "quota", "list", endpoints=[each]).output,
+                               PATIENCE_S, f"{each.name} knows the quota")
 
-    def time_left(self, keyspace, key):
-        return self.kvctl(NEW, "get", keyspace, key, "--ttl").json()["ttl_ms"]
+    def assert_redis_works(self, name):
+        """Each node in turn leads, and adds to a list of several pages and a string that is logged in chunks."""
+        keyspace, elements = f"{name}-redis", []
+        self.users[NEW].create_keyspace(keyspace, "--routing", "redis", "--value-bytes-max", "4MiB")
+        clients = [self.enterContext(Client(node.resp_port)) for node in self.cluster.nodes]
+        for client in clients:
+            self.assertEqual(client.call("AUTH", keyspace, "any"), "OK")
+        for node, writer in zip(self.cluster.nodes, clients[1:] + clients):
+            self.kvctl(NEW, "partition", "transfer-leader", keyspace, "0", "--to", str(self.ids[node]))
+            more, large = [os.urandom(100) for _ in range(RECORDS)], os.urandom(CHUNKED_BYTES)
+            elements += more
+            self.assertEqual(writer.pipeline([("RPUSH", "list", *more), ("SET", "large", large)]),
+                             [len(elements), "OK"])
+            for reader in clients:
+                self.assertTrue(reader.pipeline([("LRANGE", "list", 0, -1), ("GET", "large")]) == [elements, large])
+        wait_for_equal_replicas(self.users[NEW], keyspace)
+        self.assert_code(DONE, self.users[OLD].kvctl("keyspace", "drop", keyspace, "--yes"))
 
-    def assert_expiry_works(self):
-        """Also for the kvctl of 0.1.0, which knows nothing of it."""
-        for name, policy in (("brief", ()), ("brief-quorum", QUORUM)):
-            self.users[NEW].create_keyspace(name, "--partitions", "1", "--ttl", "2d", *policy)
-            self.kvctl(OLD, "keyspace", "alter", name, "--value-bytes-max", "4096", "--wait")
-            described = self.kvctl(NEW, "keyspace", "describe", name).json()
-            self.assertEqual(described["ttl_ms"], 48 * HOUR_MS)
-            self.kvctl(OLD, "put", name, "old", "1")
-            self.kvctl(NEW, "put", name, "new", "2", "--ttl", "2h")
-            self.assertAlmostEqual(self.time_left(name, "old"), 48 * HOUR_MS, delta=HOUR_MS)
-            self.assertAlmostEqual(self.time_left(name, "new"), 2 * HOUR_MS, delta=HOUR_MS)
-            self.assertEqual(self.kvctl(OLD, "get", name, "new").json()["value"], "2")
-            self.assertEqual(self.users[OLD].export(name), {"new": "2", "old": "1"})
-        self.kvctl(NEW, "touch", "brief", "new", "--ttl", "1ms")
-        wait_until(lambda: self.users[OLD].export("brief") == {"old": "1"}, PATIENCE_S, "what was touched has gone")
+    def repartition(self, version, partitions):
+        for name in (*BUSY, "orders"):
+            self.kvctl(version, "keyspace", "alter", name, "--partitions", str(partitions), "--wait")
+
+    def assert_transactions_work(self, name):
+        """Each node coordinates for the next, and each kvctl retries the other's transaction."""
+        primary, participant = f"{name}-primary", f"{name}-participant"
+        for keyspace in (primary, participant):
+            self.users[OLD].create_keyspace(keyspace, "--partitions", "1")
+        steps = lines_of(*({"op": "increment", "keyspace": each, "key": "n", "delta": 1}
+                           for each in (primary, participant)))
+        ids = sorted(self.ids.values())
+        for count, leaders in enumerate(zip(ids, ids[1:] + ids), 1):
+            for keyspace, leader in zip((primary, participant), leaders):
+                self.kvctl(NEW, "partition", "transfer-leader", keyspace, "0", "--to", str(leader))
+            transact = ("transact", "-", "--request-id", new_request_id())
+            for version in (OLD, NEW) if count % 2 else (NEW, OLD):
+                results = self.kvctl(version, *transact, stdin=steps).json()["results"]
+                self.assertEqual([each["value"] for each in results], [count, count])
+        for keyspace, dropper, other in ((primary, OLD, NEW), (participant, NEW, OLD)):
+            self.assert_code(DONE, self.users[dropper].kvctl("keyspace", "drop", keyspace, "--yes"))
+            self.assert_code(DONE, self.users[other].kvctl("keyspace", "undrop", keyspace))
+            self.assertEqual(self.users[other].export(keyspace), {"n": str(len(ids))})
+
+    def assert_backup_restores(self, name, maker, restorer):
+        store = self.path("backups", name)
+        self.kvctl(maker, "backup", "create", store)
+        self.kvctl(restorer, "backup", "verify", store)
+        for keyspace in ("orders", "notes"):
+            restored = f"{name}-{keyspace}"
+            self.kvctl(restorer, "restore", store, keyspace, "--as", restored)
+            self.assertTrue(self.kvctl(maker, "export", restored).bytes == self.kvctl(maker, "export", keyspace).bytes,
+                            f"{restored} differs from {keyspace}")
 
     def assert_old_program_follows_switches(self):
         journal = self.path("journal", "switched")
@@ -316,29 +343,27 @@ class ReleasedTest(ClusterTest):
         self.let_lead(OLD)
         self.change("one-new")
         self.assert_features_while_mixed("one-new")
-        self.assert_repartitioning_while_mixed()
+        self.repartition(NEW, 4)
         self.stage("one new")
         self.restart(second, NEW, killed=True)
         self.let_lead(NEW)
         self.change("two-new")
         self.assert_features_while_mixed("two-new")
+        self.repartition(OLD, 2)  # a new node leads the meta group, and so copies
         self.stage("two new")
         self.restart(first, OLD)
         self.stage("one put back")
         self.restart(first, NEW)
         self.restart(third, NEW)
-        self.wait_for_level()
         self.stage("all new")
-        for name in BUSY:
-            self.kvctl(NEW, "keyspace", "alter", name, "--partitions", "8", "--wait")
+        self.repartition(NEW, 8)
         self.stage("repartitioned")
         self.end_loads()
         self.assert_old_program_follows_switches()
-        self.assert_expiry_works()
-        for keyspace in ("orders", "raft"):
-            self.assert_replicas_equal(keyspace)
+        for keyspace in ("orders", "raft", "lists", "redis"):
+            wait_for_equal_replicas(self.users[NEW], keyspace)
 
-    def test_the_folder_of_a_killed_node_opens_whole_and_does_not_go_back_to_a_lower_level(self):
+    def test_the_folder_of_a_killed_node_opens_whole_and_goes_back(self):
         """With no other node that could make up for anything."""
         self.start_old_cluster(1)
         node, = self.cluster.nodes
@@ -352,137 +377,13 @@ class ReleasedTest(ClusterTest):
         self.assertEqual(self.kvctl(NEW, *count).json()["value"], 5, "the request id is remembered")
         self.assert_kept()
 
-        self.wait_for_level()
-        if self.release.feature_level == FEATURE_LEVEL:
-            self.restart(node, OLD)
-            self.assert_kept()
-            node.stop()
-        else:
-            node.stop()
-            node.programs = self.programs[OLD]
-            refused = node.run_to_end()
-            self.assertGreater(refused.code, 0, refused)
-            self.assertIn("start a newer version", refused.output + refused.errors)
-        node.programs = self.programs[NEW]
-        node.start()
-        node.wait_ready()
+        self.users[NEW].create_keyspace("upgraded", "--partitions", "1")
+        self.kvctl(NEW, "put", "upgraded", "key", "value")
+        self.kept["upgraded"] = self.scan(NEW, "upgraded")
+        self.restart(node, OLD)
         self.assert_kept()
-
-
-class SecondReleasedTest(ReleasedTest):
-    release = released.RELEASES["0.2.0"]
-    rates = iter(range(10**6, 10**7))
-
-    def assert_features_while_mixed(self, name):
-        """Expiry, reverse scans, locks, watches and quotas work whichever node leads, and each kvctl resumes the
-        other's watch."""
-        self.users[OLD].create_keyspace(name, "--partitions", "1", "--changes", "1h")
-        watch = ("watch", name, "brief", "--resume-file", self.path("resume", name), "--fail-on-gap")
-        self.kvctl(OLD, *watch, "--until-ready")
-        for node in self.cluster.nodes:
-            self.kvctl(NEW, "partition", "transfer-leader", name, "0", "--to", str(self.ids[node]))
-            for writer, reader in ((OLD, NEW), (NEW, OLD)):
-                self.kvctl(writer, "put", name, "brief", "value", "--ttl", "1ms", "--request-id", new_request_id())
-                events = self.kvctl(reader, *watch, "--count", "2", output="jsonl").output.splitlines()
-                self.assertEqual([json.loads(event)["kind"] for event in events], ["put", "expire"])
-                self.kvctl(writer, "lock", name, "lock", "--ttl", "5m", "--", "true")
-                records = self.kvctl(reader, "scan", "pair", "--reverse", output="jsonl").output.splitlines()
-                self.assertTrue([json.loads(record) for record in reversed(records)] == self.kept["pair"])
-                rate = next(self.rates)
-                self.kvctl(writer, "quota", "set", name, "--operations", str(rate))
-                for each in self.cluster.nodes:
-                    wait_until(lambda: str(rate) in self.kvctl(reader, "quota", "list", endpoints=[each]).output,
-                               PATIENCE_S, f"{each.name} knows the quota")
-
-
-class ThirdReleasedTest(SecondReleasedTest):
-    release = released.RELEASES["0.3.0"]
-
-    def start_old_cluster(self, count):
-        super().start_old_cluster(count)
-        # change() must know where the replicas are.
-        self.kvctl(OLD, "cluster", "set", "--balance", "off")
-
-    def begin_loads(self):
-        super().begin_loads()
-        self.begin_history("lists", "append-across")
-
-    def end_loads(self):
-        super().end_loads()
-        self.end_history("lists", "append")
-
-    def assert_features_while_mixed(self, name):
-        super().assert_features_while_mixed(name)
-        self.kvctl(NEW, "keyspace", "create", "redis", "--routing", "redis", code=REFUSED)
-        self.assert_transactions_work(name)
-        for maker, restorer in ((OLD, NEW), (NEW, OLD)):
-            self.assert_backup_restores(f"{name}-by-{maker}", maker, restorer)
-        if name == "two-new":  # a new node leads the meta group, and so copies
-            self.repartition(OLD, 2)
-
-    def assert_repartitioning_while_mixed(self):
-        refused = self.kvctl(NEW, "keyspace", "alter", "raft", "--partitions", "4", "--regions", "eu=3", code=REFUSED)
-        self.assertIn("knows no regions", refused.errors)
-        self.repartition(NEW, 4)
-
-    def repartition(self, version, partitions):
-        for name in (*BUSY, "lists", "orders"):
-            self.kvctl(version, "keyspace", "alter", name, "--partitions", str(partitions), "--wait")
-
-    def assert_transactions_work(self, name):
-        """Each node coordinates for the next, and each kvctl retries the other's transaction."""
-        primary, participant = f"{name}-primary", f"{name}-participant"
-        for keyspace in (primary, participant):
-            self.users[OLD].create_keyspace(keyspace, "--partitions", "1")
-        steps = lines_of(*({"op": "increment", "keyspace": each, "key": "n", "delta": 1}
-                           for each in (primary, participant)))
-        ids = sorted(self.ids.values())
-        for count, leaders in enumerate(zip(ids, ids[1:] + ids), 1):
-            for keyspace, leader in zip((primary, participant), leaders):
-                self.kvctl(NEW, "partition", "transfer-leader", keyspace, "0", "--to", str(leader))
-            transact = ("transact", "-", "--request-id", new_request_id())
-            for version in (OLD, NEW) if count % 2 else (NEW, OLD):
-                results = self.kvctl(version, *transact, stdin=steps).json()["results"]
-                self.assertEqual([each["value"] for each in results], [count, count])
-        for keyspace, dropper, other in ((primary, OLD, NEW), (participant, NEW, OLD)):
-            self.assert_code(DONE, self.users[dropper].kvctl("keyspace", "drop", keyspace, "--yes"))
-            self.assert_code(DONE, self.users[other].kvctl("keyspace", "undrop", keyspace))
-            self.assertEqual(self.users[other].export(keyspace), {"n": str(len(ids))})
-
-    def assert_backup_restores(self, name, maker, restorer):
-        """An old kvctl need not read a later format, and must say so."""
-        store = self.path("backups", name)
-        self.kvctl(maker, "backup", "create", store)
-        manifest, = pathlib.Path(store).glob("*/manifest-*")
-        if restorer == OLD and json.loads(manifest.read_bytes())["format"] != 1:
-            self.assertRegex(self.kvctl(OLD, "backup", "verify", store, code=REFUSED).errors, "format|later version")
-            return
-        self.kvctl(restorer, "backup", "verify", store)
-        for keyspace in ("orders", "notes"):
-            restored = f"{name}-{keyspace}"
-            self.kvctl(restorer, "restore", store, keyspace, "--as", restored)
-            self.assertTrue(self.kvctl(maker, "export", restored).bytes == self.kvctl(maker, "export", keyspace).bytes,
-                            f"{restored} differs from {keyspace}")
-
-    def test_the_old_kvctl_does_a_redis_keyspace_no_harm(self):
-        self.start_old_cluster(1)
-        self.cluster.enable_resp()
-        self.restart(self.cluster.nodes[0], NEW)
-        self.wait_for_level()
-        self.users[NEW].create_keyspace("redis", "--routing", "redis", "--scripts", "on")
-        client = self.enterContext(resp_client.Client(self.cluster.nodes[0].resp_port))
-        self.assertEqual(client.call("SET", "a", "1", "EX", 3600), "OK")
-        self.kvctl(OLD, "put", "redis", "a", "2", code=REFUSED)
-        self.kvctl(OLD, "keyspace", "alter", "redis", "--lease", "off", "--wait")
-        self.assertEqual(client.call("EVAL", "return 1", 0), 1)
-        for version in (OLD, NEW):
-            self.kvctl(version, "backup", "create", self.path(version))
-        self.assertIn("later version", self.kvctl(OLD, "backup", "verify", self.path(NEW), code=REFUSED).errors)
-        for version in (OLD, NEW):
-            self.kvctl(version, "keyspace", "drop", "redis", "--yes")
-            self.kvctl(version, "restore", self.path(OLD), "redis")
-            self.assertEqual(client.pipeline([("GET", "a"), ("PERSIST", "a")]), [b"1", 1])
-            self.assertEqual(self.kvctl(NEW, "keyspace", "describe", "redis").json()["scripts"], "off")
+        self.restart(node, NEW)
+        self.assert_kept()
 
     def test_kvctl_keeps_its_json_names(self):
         self.start_old_cluster(1)

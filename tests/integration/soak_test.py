@@ -8,6 +8,7 @@ import unittest
 from unittest import mock
 
 import cluster
+import released
 from faults_test import FAULTS  # it also makes the modules below known
 
 import applications
@@ -22,9 +23,9 @@ class SoakTest(cluster.ClusterTest):
 
     def test_everything_at_once_through_an_upgrade(self):
         out = self.enterContext(tempfile.TemporaryDirectory(prefix="quorate-test-"))
-        run = cluster.run([sys.executable, "-B", FAULTS, "--soak", "--upgrade-from", "0.3.0", "--seconds", "60",
-                           "--nemesis", "kill,region,repartition,overload", "--seed", "1", "--out", out],
-                          timeout=6 * cluster.PATIENCE_S)
+        run = cluster.run([sys.executable, "-B", FAULTS, "--soak", "--upgrade-from", released.VERSION,
+                           "--seconds", "60", "--nemesis", "kill,region,repartition,overload", "--seed", "1",
+                           "--out", out], timeout=6 * cluster.PATIENCE_S)
         print(run.output, flush=True)
         self.assert_code(cluster.DONE, run)
         if "skipped: " in run.output:

@@ -25,7 +25,6 @@ CAPABILITIES = {
     "plain-user": "root can give up its rights, for directories that it may not read",
     "promtool": "a Debian mirror to fetch it from, for metrics and alert rules",
     "released-commit": "the history of the clone, to build the released programs from",
-    "released-libraries": "Debian 12's libraries, which the released programs compile with",
     "shells": "the shells that complete kvctl's commands",
     "strace": "tracing other processes, for system calls that fail",
 }
