@@ -1,5 +1,5 @@
 cmake_minimum_required(VERSION 4.4)
-project(quorate VERSION 0.4.0 LANGUAGES CXX)
+project(quorate VERSION 0.5.0 LANGUAGES CXX)
 
 set(CMAKE_CXX_STANDARD 23)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)

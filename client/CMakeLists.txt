@@ -1,5 +1,4 @@
-# The logic alone, without gRPC: what the simulator runs.
-quorate_library(quorate_client_core
+quorate_library(quorate_client
   SOURCES src/client_core.cc src/convert.cc src/printed_text.cc src/result.cc src/session.cc
           src/admin/access_convert.cc src/admin/alter_call.cc src/admin/client_core_admin.cc
           src/admin/explain.cc src/admin/explain_change.cc src/admin/policy_knobs.cc
@@ -13,19 +12,15 @@ quorate_library(quorate_client_core
           src/routing/distances.cc src/routing/router.cc
           src/transport/node_error.cc
           src/watch/watch_call.cc
-  DEPENDS quorate_proto_kv_service quorate_errors quorate_tls
-          absl::statusor absl::any_invocable absl::inlined_vector fmt::fmt)
-target_include_directories(quorate_client_core PUBLIC include)
-
-# What users link.
-quorate_library(quorate_client
-  SOURCES src/call_future.cc src/client.cc src/keyspace.cc src/many_keys.cc src/scanned_entries.cc
+          src/call_future.cc src/client.cc src/keyspace.cc src/many_keys.cc src/scanned_entries.cc
           src/transaction.cc
           src/lock/election.cc src/lock/lock.cc
           src/transport/grpc_call.cc src/transport/grpc_pipeline.cc src/transport/grpc_transport.cc
           src/transport/grpc_watch.cc src/transport/token_file.cc
           src/watch/watch.cc
-  DEPENDS quorate_client_core quorate_common_grpc absl::btree absl::flat_hash_map)
+  DEPENDS quorate_proto_kv_service quorate_errors quorate_common_grpc absl::any_invocable absl::btree
+          absl::flat_hash_map absl::inlined_vector absl::statusor fmt::fmt)
+target_include_directories(quorate_client PUBLIC include)
 
 quorate_test(client_test
   SOURCES src/client_core_test.cc src/grpc_client_test.cc src/many_keys_test.cc src/result_test.cc

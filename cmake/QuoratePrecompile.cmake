@@ -5,6 +5,11 @@
 # (pch_external_checksum), which is the same in all clones.
 option(QUORATE_PRECOMPILE "Precompile common headers; needs Ninja and system-wide libraries" OFF)
 
+# The messages that precompiled.h includes. Their headers do not exist yet, so the checksum covers their sources.
+file(GLOB precompiled_protos RELATIVE ${PROJECT_SOURCE_DIR}/proto
+  ${PROJECT_SOURCE_DIR}/proto/internal/v1/*.proto ${PROJECT_SOURCE_DIR}/proto/kv/v1/*.proto)
+list(FILTER precompiled_protos EXCLUDE REGEX "/(admin|manifest)\\.proto$")
+
 # Sets `out` to the precompiled header for the flags that follow.
 function(quorate_precompiled_header out)
   string(TOUPPER "${CMAKE_BUILD_TYPE}" type)
@@ -16,9 +21,9 @@ function(quorate_precompiled_header out)
   else()
     set(expand_includes -fdirectives-only)
   endif()
-  list(APPEND flags -x c++-header ${PROJECT_SOURCE_DIR}/cmake/precompiled.h)
   string(REPLACE "${PROJECT_SOURCE_DIR}" "" name "${flags}")
   string(MD5 name "${name}")
+  list(APPEND flags -isystem ${PROJECT_BINARY_DIR}/proto -x c++-header ${PROJECT_SOURCE_DIR}/cmake/precompiled.h)
   set(header ${PROJECT_BINARY_DIR}/precompiled/${name}.h.gch)
   set(${out} ${header} PARENT_SCOPE)
   get_source_file_property(has_rule ${header} GENERATED)
@@ -27,12 +32,20 @@ function(quorate_precompiled_header out)
   endif()
   # The checksum covers the compiler's version and the text of all headers. Their times would not show an upgrade,
   # since a package's files keep the time at which it was built.
-  execute_process(COMMAND ${CMAKE_CXX_COMPILER} ${flags} -E -P ${expand_includes} COMMAND sha256sum
-    OUTPUT_VARIABLE checksum COMMAND_ERROR_IS_FATAL ANY)
+  execute_process(COMMAND ${CMAKE_CXX_COMPILER} ${flags} -E -P ${expand_includes} -DQUORATE_WITHOUT_GENERATED_HEADERS
+    COMMAND sha256sum OUTPUT_VARIABLE checksum COMMAND_ERROR_IS_FATAL ANY)
   execute_process(COMMAND ${CMAKE_CXX_COMPILER} --version OUTPUT_VARIABLE version COMMAND_ERROR_IS_FATAL ANY)
+  set(generated)
+  foreach(proto ${precompiled_protos})
+    file(SHA256 ${PROJECT_SOURCE_DIR}/proto/${proto} sum)
+    string(APPEND checksum "${sum}\n")
+    set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/proto/${proto})
+    cmake_path(REPLACE_EXTENSION proto pb.h)
+    list(APPEND generated ${PROJECT_BINARY_DIR}/proto/${proto})
+  endforeach()
   file(CONFIGURE OUTPUT ${header}.sum CONTENT "${checksum}${version}")
   add_custom_command(OUTPUT ${header} COMMAND ${CMAKE_CXX_COMPILER} ${flags} -o ${header}
-    DEPENDS ${header}.sum ${PROJECT_SOURCE_DIR}/cmake/precompiled.h COMMENT "Precompiling headers" VERBATIM)
+    DEPENDS ${header}.sum ${PROJECT_SOURCE_DIR}/cmake/precompiled.h ${generated} COMMENT "Precompiling headers" VERBATIM)
   add_custom_target(precompiled_${name} DEPENDS ${header})
 endfunction()
 
@@ -48,8 +61,9 @@ function(quorate_precompile folder)
     foreach(property COMPILE_OPTIONS COMPILE_DEFINITIONS LINK_LIBRARIES SOURCES)
       get_target_property(${property} ${target} ${property})
     endforeach()
+    # One header serves all levels of optimisation but -O0.
     set(flags ${COMPILE_OPTIONS})
-    list(FILTER flags INCLUDE REGEX "^-(O|Wpedantic|fsanitize=|include)")
+    list(FILTER flags INCLUDE REGEX "^-(O0|Wpedantic|fsanitize=|include)")
     if(NDEBUG IN_LIST COMPILE_DEFINITIONS)
       list(APPEND flags -DNDEBUG)
     endif()

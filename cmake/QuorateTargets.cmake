@@ -1,4 +1,4 @@
-# Three functions make every target of the tree, so that warnings, sanitizers
+# These functions make every target of the tree, so that warnings, sanitizers
 # and test discovery are set in one place.
 function(quorate_compile_options target)
   target_include_directories(${target} PUBLIC ${PROJECT_SOURCE_DIR})
@@ -13,7 +13,8 @@ function(quorate_compile_options target)
   # Debian's Abseil includes <ciso646>, which answers with a #warning.
   target_compile_options(${target} PRIVATE -Wno-cpp)
   if(CMAKE_CXX_COMPILER_ID MATCHES "Clang")
-    target_compile_options(${target} PRIVATE -Wthread-safety)
+    # In a bundle, a name may shadow one of another source. The step clang-tidy asks that of new code only.
+    target_compile_options(${target} PRIVATE -Wthread-safety -Wno-shadow)
   elseif(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
     # GCC means more by these than Clang does: fields that designated initializers leave at their
     # defaults, arguments named as members, anonymous namespaces of sources compiled together, and
@@ -46,6 +47,12 @@ function(quorate_unoptimised_under_sanitizers target)
   endif()
 endfunction()
 
+# For targets in which simulations spend most of their time. A preset that optimises little gives them more.
+set(QUORATE_HOT_OPTIMISATION "" CACHE STRING "The -O flag for code that simulations run most; empty: as all other code")
+function(quorate_hot target)
+  target_compile_options(${target} PRIVATE ${QUORATE_HOT_OPTIMISATION})
+endfunction()
+
 # A misspelt keyword must not pass in silence.
 function(quorate_refuse_unknown name)
   if(ARGN)
@@ -53,66 +60,56 @@ function(quorate_refuse_unknown name)
   endif()
 endfunction()
 
-# Sets `out` to files that include the given sources, several each: most of a compiler's work is in headers
-# that all of them read. CMake's own unity builds name sources by their whole path, so that no compiler cache
-# helps another checkout.
-set(QUORATE_TOGETHER 16 CACHE STRING "So many sources of a target are compiled as one")
-set(QUORATE_ALONE "" CACHE STRING "But alone those whose paths begin with one of these: what you edit")
-function(quorate_together out name)
-  set(sources ${ARGN})
-  list(LENGTH sources left)
-  if(QUORATE_TOGETHER EQUAL 1 OR left LESS 2)
-    set(${out} ${sources} PARENT_SCOPE)
-    return()
+# Adds text to a bundle: a generated source of the target that includes real ones. A compiler spends most of its time
+# on headers and templates that all sources use, and does that once for a bundle. CMake's own unity builds name
+# sources by their whole path, so that no compiler cache helps another checkout.
+function(quorate_add_to_bundle target bundle text)
+  get_property(exists TARGET ${target} PROPERTY QUORATE_BUNDLE_${bundle} SET)
+  set_property(TARGET ${target} APPEND_STRING PROPERTY QUORATE_BUNDLE_${bundle} "${text}")
+  if(NOT exists)
+    set(file ${PROJECT_BINARY_DIR}/bundles/${target}.${bundle}.cc)
+    file(GENERATE OUTPUT ${file} CONTENT "$<TARGET_PROPERTY:${target},QUORATE_BUNDLE_${bundle}>")
+    target_sources(${target} PRIVATE ${file})
   endif()
-  list(JOIN QUORATE_ALONE "|" edited)
-  set(alone)
-  set(files)
-  while(sources)
-    list(SUBLIST sources 0 ${QUORATE_TOGETHER} some)
-    list(REMOVE_ITEM sources ${some})
-    set(content)
-    foreach(source ${some})
-      cmake_path(ABSOLUTE_PATH source)
-      cmake_path(RELATIVE_PATH source BASE_DIRECTORY ${PROJECT_SOURCE_DIR})
-      if(edited AND source MATCHES "^(${edited})")
-        list(APPEND alone ${PROJECT_SOURCE_DIR}/${source})
-      else()
-        string(APPEND content "#include \"${source}\"\n")
-      endif()
-    endforeach()
-    # An empty file stays too: the others keep their numbers, and are not compiled anew.
-    list(LENGTH files number)
-    list(APPEND files ${CMAKE_CURRENT_BINARY_DIR}/${name}.together/${number}.cc)
-    file(CONFIGURE OUTPUT ${CMAKE_CURRENT_BINARY_DIR}/${name}.together/${number}.cc CONTENT "${content}")
-  endwhile()
-  set(${out} ${files} ${alone} PARENT_SCOPE)
 endfunction()
 
-# quorate_library(NAME SOURCES a.cc… [ALONE b.cc…] DEPENDS lib…)
-# ALONE: sources that are compiled by themselves.
-function(quorate_library name)
-  cmake_parse_arguments(ARG "" "" "SOURCES;ALONE;DEPENDS" ${ARGN})
-  quorate_refuse_unknown(${name} ${ARG_UNPARSED_ARGUMENTS})
-  if(ARG_SOURCES)
-    quorate_together(sources ${name} ${ARG_SOURCES})
-    add_library(${name} STATIC ${sources} ${ARG_ALONE})
-    quorate_compile_options(${name})
-    quorate_on_demand(${name})
-    target_link_libraries(${name} PUBLIC ${ARG_DEPENDS})
-  else()
-    add_library(${name} INTERFACE)
-    target_include_directories(${name} INTERFACE ${PROJECT_SOURCE_DIR})
-    target_link_libraries(${name} INTERFACE ${ARG_DEPENDS})
+# quorate_sources(TARGET [BUNDLE name] a.cc…) adds sources to a target of any directory. They are compiled as one
+# bundle, unless they name another. Do that where a compiler would need more than the quickstart's memory for a job.
+set(QUORATE_ALONE "" CACHE STRING "Sources whose paths begin with one of these are not bundled: those that you edit")
+function(quorate_sources target)
+  cmake_parse_arguments(ARG "" "BUNDLE" "" ${ARGN})
+  if(NOT ARG_BUNDLE)
+    set(ARG_BUNDLE all)
   endif()
+  list(JOIN QUORATE_ALONE "|" edited)
+  foreach(source ${ARG_UNPARSED_ARGUMENTS})
+    cmake_path(ABSOLUTE_PATH source NORMALIZE)
+    cmake_path(RELATIVE_PATH source BASE_DIRECTORY ${PROJECT_SOURCE_DIR})
+    if(edited AND source MATCHES "^(${edited})")
+      target_sources(${target} PRIVATE ${PROJECT_SOURCE_DIR}/${source})
+    else()
+      quorate_add_to_bundle(${target} ${ARG_BUNDLE} "#include \"${source}\"\n")
+    endif()
+  endforeach()
+endfunction()
+
+# quorate_library(NAME [SOURCES a.cc…] DEPENDS lib…)
+function(quorate_library name)
+  cmake_parse_arguments(ARG "" "" "SOURCES;DEPENDS" ${ARGN})
+  quorate_refuse_unknown(${name} ${ARG_UNPARSED_ARGUMENTS})
+  add_library(${name} STATIC)
+  quorate_sources(${name} ${ARG_SOURCES})
+  quorate_compile_options(${name})
+  quorate_on_demand(${name})
+  target_link_libraries(${name} PUBLIC ${ARG_DEPENDS})
 endfunction()
 
 # quorate_binary(NAME SOURCES a.cc… DEPENDS lib…)
 function(quorate_binary name)
   cmake_parse_arguments(ARG "" "" "SOURCES;DEPENDS" ${ARGN})
   quorate_refuse_unknown(${name} ${ARG_UNPARSED_ARGUMENTS})
-  quorate_together(sources ${name} ${ARG_SOURCES})
-  add_executable(${name} ${sources})
+  add_executable(${name})
+  quorate_sources(${name} ${ARG_SOURCES})
   quorate_compile_options(${name})
   quorate_link_sanitizer_options(${name})
   target_link_libraries(${name} PRIVATE ${ARG_DEPENDS})
@@ -129,8 +126,8 @@ endfunction()
 
 # quorate_test(NAME [ONE_THREAD] [OPTIMISED] [LABELS l] [TIMEOUT seconds] SOURCES a_test.cc… DEPENDS lib…
 #              [DEFINES NAME=value…])
-# LABELS says in which step of tools/check the tests run: unit (the default), sim, sim-fast (sim, and
-# under the sanitizers too), integration. One only: gtest_discover_tests drops all but the first of
+# LABELS says in which step of tools/check the tests run: unit (the default), sim, sim-fast (sim, and under the
+# sanitizers too), sockets (unit, but not under them). One only: gtest_discover_tests drops all but the first of
 # a list. TIMEOUT is for one test case. ONE_THREAD: all of it runs on one thread, so that the thread
 # sanitizer has nothing to look at and its build leaves the test out. OPTIMISED: the test's own
 # code computes much. Other tests' own sources are compiled without
@@ -144,17 +141,13 @@ function(quorate_test name)
   if(NOT ARG_LABELS)
     set(ARG_LABELS unit)
   endif()
-  if(NOT ARG_LABELS MATCHES "^(unit|sim|sim-fast|integration)$")
+  if(NOT ARG_LABELS MATCHES "^(unit|sim|sim-fast|sockets)$")
     message(FATAL_ERROR "${name}: no step of tools/check runs the label '${ARG_LABELS}'")
   endif()
   if(NOT ARG_TIMEOUT)
     set(ARG_TIMEOUT 600)
   endif()
-  quorate_together(sources ${name} ${ARG_SOURCES})
-  add_executable(${name} ${sources})
-  quorate_compile_options(${name})
-  quorate_link_sanitizer_options(${name})
-  target_link_libraries(${name} PRIVATE ${ARG_DEPENDS} GTest::gmock_main)
+  quorate_binary(${name} SOURCES ${ARG_SOURCES} DEPENDS ${ARG_DEPENDS} GTest::gmock_main)
   target_compile_definitions(${name} PRIVATE ${ARG_DEFINES})
   if(NOT ARG_OPTIMISED)
     target_compile_options(${name} PRIVATE -O0)
@@ -215,46 +208,43 @@ function(quorate_fuzz name)
   set_tests_properties(fuzz.${name} PROPERTIES LABELS fuzz TIMEOUT 600)
 endfunction()
 
-# quorate_proto(NAME [GRPC] PROTOS a.proto… DEPENDS lib…)
-# Own rule instead of protobuf_generate: with a DEPFILE, protoc reruns for ever unless
-# the first OUTPUT is the first file that the DEPFILE names.
+# Has protoc write STEM.SUFFIX.cc and .h, and adds them to the target. This is a rule of our own because, with the
+# DEPFILE of protobuf_generate, protoc reruns for ever.
+function(quorate_run_protoc target proto suffix)
+  set(out ${PROJECT_BINARY_DIR}/proto)
+  string(REGEX REPLACE "proto$" ${suffix} stem ${proto})
+  string(MAKE_C_IDENTIFIER ${stem} id)
+  add_custom_command(OUTPUT ${out}/${stem}.cc ${out}/${stem}.h
+    DEPENDS ${PROJECT_SOURCE_DIR}/proto/${proto} DEPFILE ${out}/${id}.d DEPENDS_EXPLICIT_ONLY
+    COMMAND protobuf::protoc -I${PROJECT_SOURCE_DIR}/proto ${ARGN} --dependency_out=${out}/${id}.d
+      ${PROJECT_SOURCE_DIR}/proto/${proto}
+    COMMENT "protoc ${stem}" VERBATIM)
+  target_sources(${target} PRIVATE ${out}/${stem}.h)
+  # protoc gives two tables the same names in every file.
+  quorate_add_to_bundle(${target} all "#define schemas ${id}_schemas
+#define file_default_instances ${id}_instances
+#include <${stem}.cc>
+#undef schemas
+#undef file_default_instances
+")
+endfunction()
+
+# quorate_proto(NAME [MESSAGES a.proto…] [SERVICES b.proto…] DEPENDS lib…)
 function(quorate_proto name)
-  cmake_parse_arguments(ARG "GRPC" "" "PROTOS;DEPENDS" ${ARGN})
+  cmake_parse_arguments(ARG "" "" "MESSAGES;SERVICES;DEPENDS" ${ARGN})
   quorate_refuse_unknown(${name} ${ARG_UNPARSED_ARGUMENTS})
   set(out ${PROJECT_BINARY_DIR}/proto)
   file(MAKE_DIRECTORY ${out})
-  set(sources)
-  foreach(proto ${ARG_PROTOS})
-    string(REGEX REPLACE "\\.proto$" "" stem ${proto})
-    set(files)
-    set(flags)
-    if(ARG_GRPC)
-      list(APPEND files ${out}/${stem}.grpc.pb.cc ${out}/${stem}.grpc.pb.h)
-      list(APPEND flags --grpc_out=${out}
-        --plugin=protoc-gen-grpc=$<TARGET_FILE:gRPC::grpc_cpp_plugin>)
-    endif()
-    list(APPEND files ${out}/${stem}.pb.cc ${out}/${stem}.pb.h)
-    string(REPLACE "/" "_" depfile ${stem})
-    add_custom_command(
-      OUTPUT ${files}
-      DEPENDS ${PROJECT_SOURCE_DIR}/proto/${proto}
-      DEPFILE ${out}/${depfile}.d
-      COMMAND protobuf::protoc -I${PROJECT_SOURCE_DIR}/proto
-        --cpp_out=${out} ${flags} --dependency_out=${out}/${depfile}.d
-        ${PROJECT_SOURCE_DIR}/proto/${proto}
-      COMMENT "protoc ${proto}" VERBATIM)
-    list(APPEND sources ${files})
-  endforeach()
-  add_library(${name} STATIC ${sources})
-  quorate_on_demand(${name})
-  if(NOT PROJECT_IS_TOP_LEVEL)
-    target_compile_options(${name} PRIVATE -w)
-  endif()
-  # protoc gives things in different files the same names.
-  set_target_properties(${name} PROPERTIES UNITY_BUILD OFF)
+  quorate_library(${name} DEPENDS protobuf::libprotobuf ${ARG_DEPENDS})
   target_include_directories(${name} SYSTEM PUBLIC ${out})
-  target_link_libraries(${name} PUBLIC protobuf::libprotobuf ${ARG_DEPENDS})
-  if(ARG_GRPC)
+  foreach(proto ${ARG_MESSAGES})
+    quorate_run_protoc(${name} ${proto} pb --cpp_out=${out})
+  endforeach()
+  foreach(proto ${ARG_SERVICES})
+    quorate_run_protoc(${name} ${proto} grpc.pb --grpc_out=${out}
+      --plugin=protoc-gen-grpc=$<TARGET_FILE:gRPC::grpc_cpp_plugin>)
+  endforeach()
+  if(ARG_SERVICES)
     target_link_libraries(${name} PUBLIC gRPC::grpc++)
   else()
     quorate_without_assertions(${name})

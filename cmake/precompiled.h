@@ -1,5 +1,6 @@
-// The headers of other libraries that most sources read (QuoratePrecompile.cmake). A source must
-// still include what it uses, because other builds do not read this file.
+// The generated headers, and those of other libraries, that most sources read
+// (QuoratePrecompile.cmake). A source must still include what it uses, because other builds do not
+// read this file.
 #ifndef CMAKE_PRECOMPILED_H_
 #define CMAKE_PRECOMPILED_H_
 
@@ -30,6 +31,11 @@
 #include <set>
 #include <thread>
 #include <variant>
+
+// This brings all messages but those of the admin API, which changes often and has few users.
+#ifndef QUORATE_WITHOUT_GENERATED_HEADERS
+#include <internal/v1/peer.pb.h>
+#endif
 
 // gRPC's headers must not be compiled with NDEBUG: see quorate_without_assertions.
 #ifndef NDEBUG

@@ -3,6 +3,7 @@ quorate_library(quorate_common
           step_pump.cc text_parsing.cc
   DEPENDS absl::flat_hash_map absl::btree absl::any_invocable absl::inlined_vector absl::status
           absl::statusor absl::strings PkgConfig::XXHASH fmt::fmt Threads::Threads)
+quorate_hot(quorate_common)
 quorate_library(quorate_runtime_testing SOURCES testing/manual_loops.cc DEPENDS quorate_common)
 
 quorate_library(quorate_tls

@@ -30,11 +30,13 @@ quorate_library(quorate_raft
     unstable_log.cc
     withdrawal.cc
   DEPENDS absl::status absl::statusor fmt::fmt)
+quorate_hot(quorate_raft)
 
 # What tests of the core, and simulations above it, share.
 quorate_library(quorate_raft_testing
   SOURCES testing/invariants.cc testing/memory_log.cc testing/test_cluster.cc
   DEPENDS quorate_raft)
+quorate_hot(quorate_raft_testing)
 
 quorate_test(raft_test ONE_THREAD OPTIMISED
   SOURCES

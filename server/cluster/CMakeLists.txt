@@ -1,12 +1,11 @@
-quorate_library(quorate_cluster
-  SOURCES peers/address_book.cc startup/join_handler.cc peers/envelope_checksum.cc startup/bootstrap_probe.cc startup/cluster_bootstrap.cc startup/identity.cc
-          startup/join_client.cc membership.cc meta_client.cc local_member.cc peers/peer_messenger.cc gossip/quiescence_gossip.cc
-          readiness.cc startup/rollback_probe.cc gossip/cluster_state_gossip.cc controllers/placement_controller.cc meta_recovery.cc peers/peer_routes.cc peers/peer_states.cc
-          controllers/disk_gauge.cc controllers/known_sizes.cc gossip/authorized_writes.cc controllers/quota_controller.cc controllers/stored_bytes_counter.cc startup/stored_state_check.cc
-          controllers/load_gauge.cc controllers/plan_keyspace.cc gossip/redis_leader_gossip.cc
-  DEPENDS quorate_planning quorate_proto_peer quorate_errors
-          quorate_runtime quorate_storage quorate_placement absl::flat_hash_map absl::status
-          absl::statusor fmt::fmt)
+quorate_sources(quorate_cluster
+  controllers/disk_gauge.cc controllers/known_sizes.cc controllers/load_gauge.cc controllers/placement_controller.cc
+  controllers/plan_keyspace.cc controllers/quota_controller.cc controllers/stored_bytes_counter.cc
+  gossip/authorized_writes.cc gossip/cluster_state_gossip.cc gossip/quiescence_gossip.cc
+  gossip/redis_leader_gossip.cc local_member.cc membership.cc meta_client.cc meta_recovery.cc peers/address_book.cc
+  peers/envelope_checksum.cc peers/peer_messenger.cc peers/peer_routes.cc peers/peer_states.cc readiness.cc
+  startup/bootstrap_probe.cc startup/cluster_bootstrap.cc startup/identity.cc startup/join_client.cc
+  startup/join_handler.cc startup/rollback_probe.cc startup/stored_state_check.cc)
 
 quorate_test(cluster_test ONE_THREAD
   SOURCES peers/address_book_test.cc startup/join_handler_test.cc startup/bootstrap_probe_test.cc startup/cluster_bootstrap_test.cc startup/identity_test.cc

@@ -1,9 +1,8 @@
-quorate_library(quorate_maintenance
-  SOURCES consistency_checker.cc deduplication_trimmer.cc hinted_handoff.cc owner_stream.cc policy_changer.cc
-          tombstone_purger.cc repair_scheduler.cc
-  DEPENDS quorate_quorum)
+quorate_sources(quorate_protocols
+  consistency_checker.cc deduplication_trimmer.cc hinted_handoff.cc owner_stream.cc policy_changer.cc
+  repair_scheduler.cc tombstone_purger.cc)
 
 quorate_test(maintenance_test ONE_THREAD
   SOURCES consistency_checker_test.cc deduplication_trimmer_test.cc hinted_handoff_test.cc owner_stream_test.cc
           purge_requests_test.cc
-  DEPENDS quorate_maintenance quorate_runtime_testing)
+  DEPENDS quorate_protocols quorate_runtime_testing)

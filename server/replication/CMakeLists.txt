@@ -71,8 +71,9 @@ quorate_library(quorate_replication
     raft_groups/worker_snapshots.cc
     raft_groups/group_status.cc
   DEPENDS quorate_raft quorate_storage quorate_placement quorate_runtime quorate_errors
-          quorate_proto_peer quorate_proto_internal absl::btree absl::flat_hash_map
+          quorate_proto_internal absl::btree absl::flat_hash_map
           absl::any_invocable absl::statusor PkgConfig::XXHASH fmt::fmt)
+quorate_hot(quorate_replication)
 quorate_without_assertions(quorate_replication)
 
 quorate_library(quorate_replication_testing

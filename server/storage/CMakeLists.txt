@@ -7,6 +7,7 @@ quorate_library(quorate_storage
   DEPENDS quorate_raft quorate_runtime quorate_proto_internal absl::btree absl::flat_hash_map
           absl::any_invocable absl::function_ref absl::inlined_vector absl::span
           absl::statusor RocksDB::rocksdb-shared PkgConfig::XXHASH fmt::fmt)
+quorate_hot(quorate_storage)
 quorate_without_assertions(quorate_storage)
 
 quorate_test(storage_test

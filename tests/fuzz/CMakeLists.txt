@@ -37,7 +37,7 @@ quorate_fuzz(raft_scenario
   SOURCES raft_scenario_fuzz.cc ${raft}/testing/scenario.cc ${raft}/testing/scenario_commands.cc
           ${raft}/testing/scenario_expect.cc
   DEPENDS quorate_raft_testing)
-quorate_fuzz(resp SOURCES resp_fuzz.cc DEPENDS quorate_resp quorate_runtime_testing)
+quorate_fuzz(resp SOURCES resp_fuzz.cc DEPENDS quorate_kvd quorate_runtime_testing)
 quorate_fuzz(routing_key SOURCES routing_key_fuzz.cc DEPENDS quorate_placement)
 quorate_fuzz(run_plan DICTIONARY run_plan.dict
   SOURCES run_plan_fuzz.cc ${sim}/fault_schedule.cc ${sim}/plan_words.cc ${sim}/run_plan.cc

@@ -3,7 +3,7 @@
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
 
 quorate_binary(integration_probe SOURCES probe_grpc.cc
-  DEPENDS quorate_proto_health quorate_storage RocksDB::rocksdb-shared fmt::fmt)
+  DEPENDS quorate_proto_node_services quorate_storage RocksDB::rocksdb-shared fmt::fmt)
 
 quorate_binary(read_groups SOURCES read_groups.cc
   DEPENDS quorate_client quorate_placement quorate_runtime fmt::fmt)
@@ -23,7 +23,12 @@ quorate_binary(library_driver SOURCES library_driver.cc
 quorate_binary(flood_grpc SOURCES flood_grpc.cc
   DEPENDS quorate_proto_kv_service quorate_errors gRPC::grpc++ fmt::fmt Threads::Threads)
 
-# quorate_python_test(NAME [ALONE] [GRPC] [SECONDS s]): ALONE is for what measures, or needs all of the machine.
+quorate_add_to_tests(integration
+  cluster_sim flood_grpc history_check history_load integration_probe kvbench kvctl kvd library_driver paced_load
+  quorate_share read_groups)
+
+# quorate_python_test(NAME [ALONE] [GRPC] [SECONDS s]): ALONE is for what measures, or needs all of the machine. It
+# gives the label `measuring` in place of `integration`.
 # SECONDS is said of long ones, which begin first. GRPC: it imports python3-grpcio or another package that only
 # Debian's own Python finds.
 function(quorate_python_test name)
@@ -36,10 +41,14 @@ function(quorate_python_test name)
   if(ARG_GRPC)
     set(python /usr/bin/python3)
   endif()
+  set(label integration)
+  if(ARG_ALONE)
+    set(label measuring)
+  endif()
   add_test(NAME integration.${name}
     COMMAND ${python} -B ${CMAKE_CURRENT_SOURCE_DIR}/${name}.py)
   set_tests_properties(integration.${name} PROPERTIES
-    LABELS integration TIMEOUT 1800 RUN_SERIAL ${ARG_ALONE} COST ${ARG_SECONDS}
+    LABELS ${label} TIMEOUT 1800 RUN_SERIAL ${ARG_ALONE} COST ${ARG_SECONDS}
     ENVIRONMENT QUORATE_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
 endfunction()
 
@@ -107,6 +116,6 @@ quorate_python_test(wait_test GRPC SECONDS 40)
 quorate_python_test(watch_http_test)
 quorate_python_test(threads_test ALONE)
 # Of all programs that use gRPC these are the ones that the thread sanitizer watches.
-set_tests_properties(integration.threads_test PROPERTIES LABELS "integration;tsan")
+set_tests_properties(integration.threads_test PROPERTIES LABELS "measuring;tsan")
 quorate_add_to_tests(tsan kvd kvctl)
 quorate_python_test(flood_test ALONE)

@@ -24,7 +24,7 @@ import urllib.request
 import children
 
 TREE = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-BIN = os.path.abspath(os.environ.get("QUORATE_BIN", os.path.join(TREE, "build", "release", "bin")))
+BIN = os.path.abspath(os.environ.get("QUORATE_BIN", os.path.join(TREE, "build", "dev", "bin")))
 LOG_LINES_SHOWN = 80
 # The nodes share a machine. These are variables, since a released kvd refuses a flag that it does not know.
 SMALL_NODE = {"KVD_CORES": "2", "KVD_CACHE_BYTES": "256MiB"}
@@ -85,8 +85,8 @@ def wait_until(condition, seconds, what):
 def missing_program(*names):
     """What to do about the first of these programs that is not in the folder; None: all are there."""
     missing = next((name for name in names if not os.access(os.path.join(BIN, name), os.X_OK)), None)
-    return missing and (f"there is no {missing} in {BIN}: `tools/setup check && cmake --preset release && cmake --build "
-                        "--preset release` builds it, or QUORATE_BIN names another folder")
+    return missing and (f"there is no {missing} in {BIN}: `tools/setup check && cmake --preset dev && cmake --build "
+                        "--preset dev` builds it, or QUORATE_BIN names another folder")
 
 
 class Result:

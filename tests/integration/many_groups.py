@@ -8,7 +8,7 @@ them, and are left alone until every group is quiet. Then the CPU seconds of eac
 time are taken from the kernel, and the messages between nodes are counted and compared with those of
 a cluster of 16 groups. At last all nodes are ended and started, again and again; each time the clock
 runs until every group has served a read. Prints a table, and a JSON object as the last line.
-Measure on a machine that does nothing else, with build/release (or what QUORATE_BIN names).
+Measure on a machine that does nothing else, with QUORATE_BIN=build/release/bin.
 """
 
 import argparse

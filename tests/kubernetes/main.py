@@ -37,7 +37,7 @@ def main() -> int:
     if missing := missing_capability():
         print(f"missing capability: {missing}")
         return 77
-    binaries = os.path.abspath(os.environ.get("QUORATE_BIN", BUILD / "release" / "bin"))
+    binaries = os.path.abspath(os.environ.get("QUORATE_BIN", BUILD / "dev" / "bin"))
     with tempfile.TemporaryDirectory(prefix="quorate-kubernetes-") as directory:
         # Nothing of the caller's environment gets in, least of all a kubeconfig or a proxy.
         environment = {"PATH": f"{binaries}:{PROGRAMS}/bin:/usr/bin:/usr/sbin", "HOME": directory,

@@ -4,6 +4,7 @@ quorate_library(quorate_sim
   SOURCES determinism.cc sim_clock.cc sim_disk.cc sim_env.cc sim_executor.cc sim_file_system.cc
           sim_network.cc sim_runtime.cc sim_scheduler.cc sim_wait.cc
   DEPENDS quorate_runtime protobuf::libprotobuf ${CMAKE_DL_LIBS})
+quorate_hot(quorate_sim)
 
 set(QUORATE_SIM_MAIN ${CMAKE_CURRENT_SOURCE_DIR}/sim_main.cc)
 

@@ -13,7 +13,7 @@ def own_files(pattern: str) -> list[str]:
 
 def own_commands(build):
     """(source relative to the root, compile arguments, output) of each source that is not generated. Those that
-    are compiled together (quorate_together in cmake/) have one output, and keep their order."""
+    are compiled together (quorate_sources in cmake/) have one output, and keep their order."""
     root = os.getcwd()
     with open(os.path.join(build, "compile_commands.json"), encoding="utf-8") as stream:
         entries = json.load(stream)
@@ -28,7 +28,7 @@ def own_commands(build):
 
 
 def _compiled_together(path):
-    if not os.path.dirname(path).endswith(".together"):
+    if not os.path.dirname(path).endswith("/bundles"):
         return []
     with open(path, encoding="utf-8") as stream:
         return re.findall(r'^#include "(.+)"$', stream.read(), re.MULTILINE)

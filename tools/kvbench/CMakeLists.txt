@@ -5,8 +5,8 @@ quorate_library(quorate_kvbench
 quorate_library(quorate_kvbench_grpc
   SOURCES driver_grpc.cc echo_server_grpc.cc echo_target_grpc.cc etcd_target_grpc.cc
           quorate_target_grpc.cc target_grpc.cc watchers_grpc.cc
-  DEPENDS quorate_kvbench quorate_proto_bench quorate_proto_kv_service quorate_errors
-          quorate_placement quorate_runtime_grpc quorate_client absl::statusor)
+  DEPENDS quorate_kvbench quorate_proto_bench quorate_proto_kv_service quorate_errors quorate_placement quorate_grpc
+          quorate_client absl::statusor)
 
 quorate_binary(kvbench SOURCES main.cc DEPENDS quorate_kvbench_grpc absl::synchronization)
 

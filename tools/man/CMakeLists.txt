@@ -1,6 +1,6 @@
 quorate_library(quorate_man SOURCES roff.cc DEPENDS fmt::fmt)
 
-quorate_binary(kvd_page SOURCES kvd_page_main.cc DEPENDS quorate_man quorate_node_options)
+quorate_binary(kvd_page SOURCES kvd_page_main.cc DEPENDS quorate_man quorate_kvd)
 target_compile_definitions(kvd_page PRIVATE QUORATE_VERSION="${PROJECT_VERSION}")
 
 # What an installation puts under share/, laid out as it is there: manual pages, made from the

@@ -9,7 +9,7 @@ import subprocess
 import mutant
 
 # The default check builds the same preset, and so fills the compiler cache for the copy.
-PRESET = "release"
+PRESET = "dev"
 OWN_FILES = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "check_steps", "own-files")
 
 
@@ -26,7 +26,7 @@ def write_if_new(path, content):
 
 class SourceTree:
     """`root` is the checkout, `copy` a folder of its own. The sources in `alone` are compiled outside
-    their bundles, so that a patch recompiles one source instead of sixteen."""
+    their bundles, so that a patch recompiles one source instead of a whole bundle."""
 
     def __init__(self, root, copy, alone=()):
         self.root = root

@@ -38,12 +38,12 @@ class SourceTreeTest(unittest.TestCase):
         return mutant.reader(self.tree.copy)(path)
 
     def test_is_equal_to_the_checkout_but_for_what_was_built(self):
-        self.write("build/copy/build/release/a.o", "object")
+        self.write("build/copy/build/dev/a.o", "object")
         self.write("build/copy/a.cc", "left broken")
         os.remove(os.path.join(self.root, "below/b.md"))
         self.tree.refresh()
         self.assertEqual(self.copied("a.cc"), "one\n")
-        self.assertEqual(self.copied("build/release/a.o"), "object")
+        self.assertEqual(self.copied("build/dev/a.o"), "object")
         self.assertFalse(os.path.exists(os.path.join(self.tree.copy, "below/b.md")))
 
     def test_what_is_equal_is_not_written_and_so_not_built_again(self):

@@ -7,8 +7,8 @@ import subprocess
 import screen
 from screen import QuickstartError
 
-# The largest compilations (gRPC's headers) take about this much.
-_MIB_PER_JOB = 1300
+# The largest bundles take about this much.
+_MIB_PER_JOB = 1900
 _NINJA_LINE = re.compile(r"^\[(\d+)/(\d+)\] (.*)")
 
 
@@ -53,11 +53,11 @@ def build(root):
     screen.say(f"building kvd and kvctl with {count} job{'s' if count > 1 else ''} "
                "(log: build/quickstart.log)")
     with open(path, "w", encoding="utf-8") as log:
-        for command in (["cmake/configure", "release"],
-                        ["ninja", "-C", "build/release", f"-j{count}", "kvd", "kvctl"]):
+        for command in (["cmake/configure", "dev"],
+                        ["ninja", "-C", "build/dev", f"-j{count}", "kvd", "kvctl"]):
             if _run(command, root, log) != 0:
                 log.flush()
                 with open(path, encoding="utf-8") as written:
                     print("".join(written.readlines()[-30:]))
                 raise QuickstartError(f"the build failed: {' '.join(command)}; see {path}")
-    return os.path.join(root, "build", "release", "bin")
+    return os.path.join(root, "build", "dev", "bin")

@@ -121,7 +121,7 @@ def offer_redis(cluster: nodes.Cluster, folder: state.DataFolder, replicas: int)
 
 def run(folder):
     screen.step("Ports and build")
-    binaries = os.path.join(ROOT, "build", "release", "bin")
+    binaries = os.path.join(ROOT, "build", "dev", "bin")
     nodes.Cluster(folder, binaries).refuse_taken_ports()
     binaries = building.build(ROOT)
     screen.step(f"Cluster of {folder.nodes}, data in {folder.path}")
@@ -145,7 +145,7 @@ def run(folder):
 
 def farewell(folder, cluster, redis_line):
     where = "" if folder.path == default_data_dir() else f" --data-dir {folder.path}"
-    binary = os.path.relpath(os.path.join(ROOT, "build", "release", "bin"))
+    binary = os.path.relpath(os.path.join(ROOT, "build", "dev", "bin"))
     credentials = "".join(f"\n   export {name}={path}" for name, path in cluster.credentials.items())
     screen.step("All equal. The cluster goes on running; try:")
     print(f"""

@@ -12,7 +12,7 @@ sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 
 from simulate_lib import runs, shrink, sums  # noqa: E402
 
-BINARY = "build/release/bin/cluster_sim"
+BINARY = "build/dev/bin/cluster_sim"
 FOUND = "build/simulate"
 PROGRESS_EVERY_S = 20
 
@@ -216,8 +216,8 @@ def simulate(options):
 
 def build():
     """The simulator, where none is named."""
-    subprocess.run("cmake --preset release >/dev/null && "
-                   "cmake --build --preset release --target cluster_sim history_check",
+    subprocess.run("cmake --preset dev >/dev/null && "
+                   "cmake --build --preset dev --target cluster_sim history_check",
                    shell=True, check=True, stdout=sys.stderr)
 
 

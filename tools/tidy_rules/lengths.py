@@ -1,4 +1,4 @@
-"""Files and functions stay short enough to read in one sitting."""
+"""Functions stay short enough to read in one sitting."""
 
 import ast
 import functools
@@ -6,7 +6,6 @@ import re
 
 from tidy_rules import cpp_source
 
-FILE_LINES_MAX = 600
 FUNCTION_LINES_MAX = 60
 
 _SCOPE = re.compile(r"^\s*(template\s*<.*>\s*)?(inline\s+)?(\[\[[^\]]*\]\]\s*)?"
@@ -112,10 +111,6 @@ def check(files):
     for path, content in files.items():
         if not (cpp_source.is_cpp(path) or is_python(path, content) or is_bash(path, content)):
             continue
-        lines = content.count("\n")
-        if lines > FILE_LINES_MAX:
-            findings.append(f"{path}:{lines}: file-length: {lines} lines, at most {FILE_LINES_MAX}: "
-                            "one noun, one file")
         for name, first, count in _functions(path, content):
             if count > FUNCTION_LINES_MAX:
                 findings.append(f"{path}:{first}: function-length: {name} has {count} lines, at most "

@@ -4,7 +4,7 @@ The compiler sees one of the definitions at a time, and the linker silently keep
 object of one class then gets the other's destructor, perhaps only in builds that inline less.
 
 The rule reads what clang-format leaves at the start of a line. It compares the types of parameters as they are
-spelt. unity.py covers anonymous namespaces."""
+spelt. The compiler reports clashes within a bundle."""
 
 import re
 from collections.abc import Iterator

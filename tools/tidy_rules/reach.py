@@ -1,6 +1,6 @@
 """What a file names is defined in a header that it includes, itself or through others.
 
-Builds compile several sources of a target as one (quorate_together in cmake/), where a missing include is not
+Builds compile several sources of a target as one (quorate_sources in cmake/), where a missing include is not
 noticed. Looked at are names that one header alone defines; of others' libraries nothing is known here."""
 
 import re

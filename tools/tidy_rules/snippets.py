@@ -3,7 +3,7 @@
 from collections.abc import Iterator
 
 from tidy_rules import (banned, circles, classes, composition, exceptions, layering, lengths, one_definition, pointers,
-                        protos, purposes, reach, rooms, text, together, unity)
+                        protos, purposes, reach, rooms, text)
 
 _BODY = "  x();\n"
 
@@ -72,7 +72,7 @@ CASES = (
     (layering, "server/front/grpc/grpc_a.cc", "#include <grpcpp/grpcpp.h>", None),
     (layering, "server/storage/grpc_a.cc", '#include "kv/v1/kv.grpc.pb.h"', "adapters"),
     (layering, "server/service/a.cc", '#include "tests/sim/sim_clock.h"', "only tests"),
-    (lengths, "raft/a.cc", "int a;\n" * 601, "601 lines"),
+    (lengths, "raft/a.cc", "int a;\n" * 2000, None),
     (lengths, "raft/a.cc", _function(61), "F has 61"),
     (lengths, "raft/a.cc", _function(60), None),
     (lengths, "raft/a.cc", _LONG_IN_CLASS, "G has 61"),
@@ -121,26 +121,6 @@ def _with_company(path, content):
     if path != "README.md":
         files["README.md"] = ""
     return files
-
-
-def _unity_failures():
-    anonymous = "namespace {{\n\n{}\n\n}}  // namespace\n"
-    for first, second, wanted in (
-            ("constexpr int kA = 1;", "constexpr long kA = 2;", True),
-            ("constexpr Id kA(1);", "constexpr Id kA{2};", True),
-            ("struct A {\n};", "class A final : B {\n};", True),
-            ("using ::b::A;", "struct A {\n};", True),
-            ("using ::b::A;", "using ::b::A;", False),
-            ("int F(int a) {\n}", "int F(int a) {\n}", True),
-            ("TEST(A, B) {\n}", "TEST(A, B) {\n}", True),
-            ("int F(int a) {\n}", "int F(char a) {\n}", False),
-            ("constexpr int kA = 1;", "constexpr int kB = 1;", False),
-            ("struct A;", "struct A;", False),
-            ("int F() {\n  const int a = 1;\n}", "int G() {\n  const int a = 1;\n}", False)):
-        files = {"raft/CMakeLists.txt": "quorate_library(raft\n  SOURCES a.cc b.cc\n  DEPENDS x)",
-                 "raft/a.cc": anonymous.format(first), "raft/b.cc": anonymous.format(second)}
-        if bool(unity.check(files)) != wanted:
-            yield f"unity: {first!r} and {second!r}: got {unity.check(files)}"
 
 
 def _circle_failures():
@@ -198,26 +178,6 @@ def _one_definition_failures() -> Iterator[str]:
             yield f"one-definition: {second!r}: got {found}"
 
 
-def _together_failures():
-    """A tree that is right, and each way to break it."""
-    right = {
-        together.PRESETS: '{"configurePresets": [{"name": "a", "hidden": true, "cacheVariables": '
-                          '{"QUORATE_TOGETHER": "10"}}, {"name": "b", "inherits": "a"}]}',
-        together.TARGETS: "function(quorate_binary name)\n  quorate_together(sources ${name} ${ARG_SOURCES})\n"
-                          "  add_executable(${name} ${sources})\nendfunction()\n",
-        together.BUILDERS[0]: 'run(["cmake", "--preset", "b"])',
-        together.BUILDERS[1]: '# cmake -S .\ncmake/configure "${preset}"\ncmake --build --preset b',
-        together.CONFIGURE: 'cmake --preset "$1"'}
-    for old, new in (("", ""), ('"10"', '"1"'), ('"inherits": "a"', '"inherits": []'),
-                     ('"inherits": "a"', '"inherits": "a", "cacheVariables": {"QUORATE_TOGETHER": null}'),
-                     ("${name} ${sources}", "${name} ${ARG_SOURCES}"), ('"--preset", "b"', '"-B", "build"'),
-                     ('"b"])', '"b", "-DQUORATE_TOGETHER=1"])'), ("# cmake", "cmake"),
-                     ("cmake/configure", "true"), ('--preset "$1"', "-B build")):
-        found = together.check({path: content.replace(old, new) for path, content in right.items()})
-        if len(found) != (old != new):
-            yield f"together: {new!r} for {old!r}: got {found}"
-
-
 def _failures():
     for module, path, content, wanted in CASES:
         found = module.check(_with_company(path, content))
@@ -228,12 +188,10 @@ def _failures():
     both = {"raft/a.cc": '#include "b.h"\n', "raft/a.h": "", "raft/CMakeLists.txt": "a.cc"}
     if not any("first-include" in finding for finding in text.check(both)):
         yield "text: a first include of another header must be found"
-    yield from _unity_failures()
     yield from _class_failures()
     yield from _reach_failures()
     yield from _circle_failures()
     yield from _one_definition_failures()
-    yield from _together_failures()
     missing_row = rooms.check({"README.md": _TABLE, "raft/a.h": "", "proto/a.proto": ""})
     if len(missing_row) != 1 or "proto/" not in missing_row[0]:
         yield f"rooms: exactly the missing row must be found, got {missing_row}"

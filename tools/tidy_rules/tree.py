@@ -4,12 +4,11 @@ import os
 import subprocess
 
 from tidy_rules import (banned, circles, classes, composition, exceptions, layering, lengths, one_definition, pointers,
-                        protos, purposes, reach, rooms, text, together, unity)
+                        protos, purposes, reach, rooms, text)
 
 # Each rule is a function from {path: content} to findings "path:line: rule: message".
 RULES = (banned.check, circles.check, classes.check, composition.check, layering.check, lengths.check,
-         one_definition.check, pointers.check, protos.check, purposes.check, reach.check, rooms.check, text.check,
-         together.check, unity.check)
+         one_definition.check, pointers.check, protos.check, purposes.check, reach.check, rooms.check, text.check)
 
 
 def own_paths(root):

@@ -16,4 +16,4 @@ from .op import NEVER
 __all__ = ["NEVER", "BatchError", "Client", "ConditionFalseError", "Entry", "Event", "Keyspace", "Lock",
            "LockLostError", "LockTimeoutError", "NotDoneError", "Page", "QuorateError", "Receipt", "Result", "Session",
            "Transaction", "UnknownOutcomeError", "Watch", "connect", "connect_from_env", "op"]
-__version__ = "0.4.0"
+__version__ = "0.5.0"

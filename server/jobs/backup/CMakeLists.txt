@@ -1,4 +1,2 @@
-quorate_library(quorate_backups
-  SOURCES backups.cc retention_timers.cc record_loads.cc record_reads.cc replica_records.cc
-    snapshot_coordinator.cc
-  DEPENDS quorate_forwarding)
+quorate_sources(quorate_node
+  backups.cc record_loads.cc record_reads.cc replica_records.cc retention_timers.cc snapshot_coordinator.cc)

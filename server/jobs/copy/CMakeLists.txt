@@ -1,6 +1,4 @@
-quorate_library(quorate_copies
-  SOURCES copy_job.cc copy_job_pages.cc copy_plan.cc keyspace_copies.cc source_reader.cc
-  DEPENDS quorate_backups)
+quorate_sources(quorate_node copy_job.cc copy_job_pages.cc copy_plan.cc keyspace_copies.cc source_reader.cc)
 
 quorate_test(copy_test ONE_THREAD SOURCES copy_plan_test.cc
-  DEPENDS quorate_copies quorate_runtime_testing)
+  DEPENDS quorate_node quorate_runtime_testing)

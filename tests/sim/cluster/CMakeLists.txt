@@ -1,7 +1,9 @@
 # Whole nodes and clients in one process.
 quorate_library(quorate_sim_cluster
   SOURCES damage_injection.cc fault_injection.cc fault_schedule.cc file_harm.cc node_repair.cc partition_shape.cc plan_words.cc raft_observer.cc receipt_check.cc record_harm.cc sim_client.cc sim_cluster.cc sim_log_writer.cc sim_redis_connection.cc sim_transport.cc sim_watch_line.cc
-  DEPENDS quorate_sim quorate_raft_testing quorate_node quorate_resp quorate_redis_scripts quorate_client quorate_errors fmt::fmt)
+  DEPENDS quorate_sim quorate_raft_testing quorate_node quorate_kvd quorate_redis_scripts quorate_client
+          quorate_errors fmt::fmt)
+quorate_hot(quorate_sim_cluster)
 
 # Runs that are drawn from a seed, or read from text.
 quorate_library(quorate_sim_run

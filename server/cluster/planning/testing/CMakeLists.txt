@@ -4,7 +4,7 @@ endif()
 
 quorate_library(quorate_fleet
   SOURCES fleet.cc fleet_disks.cc fleet_history.cc fleet_judge.cc move_count.cc zone_oracle.cc
-  DEPENDS quorate_planning quorate_runtime fmt::fmt)
+  DEPENDS quorate_cluster quorate_runtime fmt::fmt)
 
 quorate_binary(fleet_soak SOURCES fleet_soak.cc DEPENDS quorate_fleet)
 
