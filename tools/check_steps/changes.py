@@ -1,4 +1,4 @@
-"""Finds the files that changed since the last release. The default check confines its slowest linters to them."""
+"""Finds the files that changed since the last landed commit. The default check confines clang-tidy to them."""
 
 import functools
 import pathlib
@@ -6,30 +6,28 @@ import re
 import subprocess
 from collections.abc import Callable, Iterable, Sequence
 
-RELEASE_HEADING = re.compile(r"^## \S+ \(commit `([0-9a-f]+)`\)", re.MULTILINE)
 INCLUDE = re.compile(r'^#include ["<](.+?)[">]', re.MULTILINE)
 
 
-def last_release(root: pathlib.Path) -> str | None:
-    """The commit of the first release in the changelog."""
-    found = RELEASE_HEADING.search((root / "CHANGELOG.md").read_text(encoding="utf-8"))
-    return found[1] if found else None
+def _git(root: pathlib.Path, *arguments: str) -> str | None:
+    done = subprocess.run(["git", *arguments], cwd=root, capture_output=True, text=True, check=False)
+    return done.stdout if done.returncode == 0 else None
 
 
-def since_release(root: pathlib.Path) -> set[str] | None:
-    """The paths that differ from the last release, committed or not. None means that the history is missing."""
-    commit = last_release(root)
+def base(root: pathlib.Path) -> str:
+    """The last landed commit, which is where HEAD left origin's main branch. On it, or without an origin, HEAD~1."""
+    landed = _git(root, "merge-base", "HEAD", "origin/main")
+    return "HEAD~1" if landed in (None, _git(root, "rev-parse", "HEAD")) else str(landed).strip()
+
+
+def since_landed(root: pathlib.Path) -> set[str] | None:
+    """The paths that differ from the base, committed or not. None means that the history is missing."""
     # A source archive may lie inside another repository, which Git would find.
-    if commit is None or not (root / ".git").exists():
+    if not (root / ".git").exists():
         return None
-    changed: set[str] = set()
-    for arguments in (["diff", "-z", "--name-only", "--no-renames", commit, "--"],
-                      ["ls-files", "-z", "--others", "--exclude-standard"]):
-        done = subprocess.run(["git", *arguments], cwd=root, capture_output=True, text=True, check=False)
-        if done.returncode != 0:
-            return None
-        changed.update(done.stdout.split("\0")[:-1])
-    return changed
+    edited = _git(root, "diff", "-z", "--name-only", "--no-renames", base(root), "--")
+    new = _git(root, "ls-files", "-z", "--others", "--exclude-standard")
+    return None if edited is None or new is None else set((edited + new).split("\0")[:-1])
 
 
 def covering(bundles: Sequence[Sequence[str]], changed: set[str], headers: Iterable[str],

@@ -1,4 +1,4 @@
-"""Tests which files, bundles and mutants the default check selects."""
+"""Tests which files and bundles the default check selects."""
 
 import pathlib
 import subprocess
@@ -7,23 +7,17 @@ import unittest
 
 import changes
 import clang_tidy
-import mutants
-
-ROOT = pathlib.Path(__file__).resolve().parents[2]
 
 
-class SinceReleaseTest(unittest.TestCase):
+class SinceLandedTest(unittest.TestCase):
 
     def setUp(self) -> None:
         self.tree = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
-        self.git("init")
+        self.git("init", "--initial-branch=main")
         for name in ("same.cc", "committed.cc", "edited.cc", "old.cc"):
             (self.tree / name).write_text(name)
         (self.tree / ".gitignore").write_text("ignored.cc\n")
         self.commit()
-        self.changelog = (f"## Unreleased\n## 0.2.0 (commit `{self.git('rev-parse', '--short', 'HEAD')}`)\n"
-                          "## 0.1.0 (commit `0123abcd`)\n")
-        (self.tree / "CHANGELOG.md").write_text(self.changelog)
         (self.tree / "committed.cc").write_text("changed")
         self.commit()
 
@@ -40,20 +34,25 @@ class SinceReleaseTest(unittest.TestCase):
         self.git("mv", "old.cc", "moved.cc")
         for name in ("edited.cc", "new file.cc", "ignored.cc"):
             (self.tree / name).write_text("changed")
-        self.assertEqual(changes.since_release(self.tree),
-                         {"CHANGELOG.md", "committed.cc", "edited.cc", "old.cc", "moved.cc", "new file.cc"})
+        self.assertEqual(changes.since_landed(self.tree),
+                         {"committed.cc", "edited.cc", "old.cc", "moved.cc", "new file.cc"})
 
     def test_a_shallow_clone_cannot_tell(self) -> None:
         self.git("clone", "--depth=1", self.tree.as_uri(), "shallow")
-        self.assertIsNone(changes.since_release(self.tree / "shallow"))
+        self.assertIsNone(changes.since_landed(self.tree / "shallow"))
 
     def test_a_source_archive_cannot_tell_even_inside_a_clone(self) -> None:
         (self.tree / "archive").mkdir()
-        (self.tree / "archive" / "CHANGELOG.md").write_text(self.changelog)
-        self.assertIsNone(changes.since_release(self.tree / "archive"))
+        self.assertIsNone(changes.since_landed(self.tree / "archive"))
 
-    def test_our_changelog_names_a_released_commit(self) -> None:
-        self.assertIn(f'Release("{changes.last_release(ROOT)}', (ROOT / "tests/integration/released.py").read_text())
+    def test_all_commits_count_that_have_not_landed(self) -> None:
+        self.git("clone", ".", "clone")
+        self.tree /= "clone"
+        self.assertEqual(changes.since_landed(self.tree), {"committed.cc"})
+        for name in ("same.cc", "edited.cc"):
+            (self.tree / name).write_text("changed")
+            self.commit()
+        self.assertEqual(changes.since_landed(self.tree), {"same.cc", "edited.cc"})
 
 
 class SelectionTest(unittest.TestCase):
@@ -73,13 +72,6 @@ class SelectionTest(unittest.TestCase):
         units = [([("a.cc", "a.o")], ["-O2"])]
         self.assertEqual(clang_tidy.select(units, None), units)
         self.assertEqual(clang_tidy.select(units, {".clang-tidy"}), units)
-
-    def test_a_mutant_is_compiled_if_its_patch_or_a_patched_file_changed(self) -> None:
-        part = mutants.Part("m1", "a.cc", {"a.cc": "", "b.h": ""})
-        for changed in (None, {"a.cc"}, {"b.h"}, {"tests/mutants/m1.patch"}):
-            self.assertTrue(mutants.is_selected(part, changed), changed)
-        for changed in (set(), {"c.cc", "tests/mutants/m2.patch"}):
-            self.assertFalse(mutants.is_selected(part, changed), changed)
 
 
 if __name__ == "__main__":

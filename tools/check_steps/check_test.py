@@ -42,9 +42,23 @@ class CheckTest(unittest.TestCase):
             return [row.split()[0] for row in table.splitlines()]
 
         listed = self.check("--list")[1].splitlines()
-        self.assertEqual(steps("--full"), [row.split()[0] for row in listed])
-        self.assertEqual(steps(), [row.split()[0] for row in listed if "(--full)" not in row])
+        self.assertEqual(steps("--full"), [row.split()[0] for row in listed if "(by name)" not in row])
+        self.assertEqual(steps(), [row.split()[0] for row in listed if row.split()[1][0] != "("])
         self.assertEqual(steps("fuzz"), ["build-asan", "fuzz"])
+        self.assertEqual(steps("sim"), ["build-programs", "build-tests", "sim"])
+        self.assertEqual(steps("release"), ["release-mutants"])
+
+    def test_steps_that_wait_run_beside_those_that_compute(self):
+        """Each of the two steps ends only when it has met the other."""
+        script = self.tree / "tools" / "check"
+        steps = """step_build-programs() { mkfifo meeting; }
+step_build-tests() { timeout 60 cat meeting && chrt --pid "${BASHPID}" | grep SCHED_IDLE; }
+step_integration() { timeout 60 tee meeting; }
+"""
+        script.write_text(script.read_text().replace('\nmain "$@"', f'\n{steps}main "$@"')
+                          .replace('"integration-old|', '"old|'))
+        code, output = self.check("build-tests", "integration")
+        self.assertEqual((code, output.splitlines()[-1]), (0, "3 passed, 0 failed, 0 skipped"), output)
 
     def test_a_linter_reads_the_files_of_a_source_archive_but_not_its_build(self):
         (self.tree / "build").mkdir()

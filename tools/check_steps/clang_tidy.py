@@ -8,7 +8,7 @@ The tests in older_cpp_tests.txt are left out.
 
 Usage: clang_tidy.py BUILD JOBS [--full]
 
-Without --full, it reads only the bundles that cover the files changed since the last release (changes.py).
+Without --full, it reads only the bundles that cover the files changed since the last landed commit (changes.py).
 What was clean is not looked at again (verdicts.py).
 """
 
@@ -94,7 +94,8 @@ def tidy(build, sources, arguments, name):
 def check_bundle(build, bundle, deps):
     members, arguments = bundle
     sources = [source for source, _ in members]
-    headers = [path for _, output in members for path in deps[output]]
+    # The build does not list the generated headers that are precompiled.
+    headers = [*(path for _, output in members for path in deps[output]), *compile_commands.own_files("*.proto")]
     inputs = [*arguments, *sources], [".clang-tidy", OLDER_TESTS, *sources, *headers]
     mark = verdicts.mark_for(*inputs)
     if os.path.exists(mark):
@@ -114,9 +115,9 @@ def main(build, jobs, *options):
     # Only the sanitizers' builds compile fuzz targets, so this build does not know which headers they read.
     for source in set(compile_commands.own_files("tests/*.cc")) - older - {command[0] for command in built}:
         commands.append((source, flags_for(source, built), source))
-        deps[source] = compile_commands.own_files("*.h") + compile_commands.own_files("*.proto")
+        deps[source] = compile_commands.own_files("*.h")
     units = list(bundles(commands))
-    chosen = select(units, None if "--full" in options else changes.since_release(pathlib.Path.cwd()))
+    chosen = select(units, None if "--full" in options else changes.since_landed(pathlib.Path.cwd()))
     print(f"{len(chosen)} of {len(units)} bundles are selected")
     # The largest start first, so that no core waits long for the last one.
     chosen.sort(key=lambda bundle: len(bundle[0]), reverse=True)

@@ -45,7 +45,7 @@ def new_checkout(directory: pathlib.Path) -> None:
 
 
 def run_example(directory: pathlib.Path, *command: object) -> None:
-    programs = ROOT / "build/release/bin"
+    programs = os.environ.get("QUORATE_BIN", ROOT / "build/dev/bin")
     script = 'kvctl keyspace create shop --replicas 1 && "$@" "${KVCTL_ENDPOINTS}"'
     printed = run("kvctl", "demo", "--nodes", "1", "--", "sh", "-c", script, "sh", *command, cwd=directory,
                   PATH=f"{programs}:{os.environ['PATH']}").splitlines()

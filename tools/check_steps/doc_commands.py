@@ -177,7 +177,7 @@ def _run_alone(script, isolated):
     environment = {name: value for name, value in os.environ.items()
                    if not name.startswith(("KVCTL_", "KVD_"))}
     # Debian's python3 goes first: its packages are the ones that tools/setup installs.
-    environment["PATH"] = f"{ROOT}/build/release/bin:{OTHER_STORES}:/usr/bin:{environment['PATH']}"
+    environment["PATH"] = f"{ROOT}/build/dev/bin:{OTHER_STORES}:/usr/bin:{environment['PATH']}"
     environment["KVCTL_OUTPUT"] = "table"  # as on the terminal that the reader has
     environment["KVCTL_TIMEOUT"] = "60s"  # the reader's default is for a machine that is not busy
     environment["HOME"] = str(script.parent)

@@ -113,7 +113,7 @@ def check_versions() -> None:
     say("a project may ask for this version or an earlier one, but not for a later one")
     found = re.search(r"project\(quorate VERSION (\d+)\.(\d+)\.(\d+)", pathlib.Path(ROOT, "CMakeLists.txt").read_text())
     major, minor, patch = map(int, found.groups())
-    accepted = ["0.1", "0.1.0", "0.2", "0.2.0", "0.3", "0.3.0", f"{major}.{minor}", f"{major}.{minor}.{patch}"]
+    accepted = ["0.1", "0.1.0", "0.2", "0.2.0", "0.3", "0.3.0", "0.4", "0.4.0", f"{major}.{minor}", f"{major}.{minor}.{patch}"]
     refused = [f"{major}.{minor}.{patch + 1}", f"{major}.{minor + 1}", f"{major + 1}.0"]
     project = pathlib.Path(PLACE, "versions")
     project.mkdir()

@@ -4,7 +4,7 @@
     kvd_options.py [KVD]            fail if the page is out of date
     kvd_options.py --write [KVD]    rewrite the table
 
-KVD is the program to ask; the default is build/release/bin/kvd.
+KVD is the program to ask; the default is build/dev/bin/kvd.
 """
 
 import argparse
@@ -39,7 +39,7 @@ def table_of(help_text: str) -> str:
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--write", action="store_true")
-    parser.add_argument("kvd", nargs="?", default=str(ROOT / "build/release/bin/kvd"))
+    parser.add_argument("kvd", nargs="?", default=str(ROOT / "build/dev/bin/kvd"))
     arguments = parser.parse_args()
     table = table_of(subprocess.run([arguments.kvd, "--help"], check=True, stdout=subprocess.PIPE,
                                     encoding="utf-8", timeout=60).stdout)

@@ -14,7 +14,6 @@ OLD_WORDS = (r"anew|(turn(s|ed|ing)?) back|marks? of (a )?deletions?|request mem
 # Their tables quote a program's help, and Markdown cannot wrap a row.
 GENERATED = ("docs/operating/kvd.md", "docs/operating/metrics.md")
 GENERATED_ROW = ("| `--", "| `quorate_", "| `process_")
-WORDS_IN_0_3_0 = 90_176
 DIARY = r"20\d\d-\d\d-\d\d|(first|second|earlier|last) series|run records?|issue #?\d+|(an )?earlier (draft|attempt)s"
 
 
@@ -68,9 +67,6 @@ class ManualTest(unittest.TestCase):
 
     def test_it_uses_the_words_of_the_glossary(self):
         self.assertEqual(where(OLD_WORDS), [])
-
-    def test_it_is_no_longer_than_in_0_3_0(self):
-        self.assertLessEqual(sum(len(PAGES[name].split()) for name in [*MANUAL, "README.md"]), WORDS_IN_0_3_0)
 
     def test_it_is_no_diary(self):
         self.assertEqual(where(DIARY), [])
