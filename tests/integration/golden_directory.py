@@ -301,7 +301,7 @@ def write(cluster: Cluster, target: pathlib.Path) -> None:
     write_part(secure, target, "flushed")
     kept = {"flushed": write_hidden(secure, target, "flushed")}
     secure.kvctl("keyspace", "clone", "orders", "clone")
-    secure.kvctl("put", "logins", "brief/flushed", "value", "--ttl", "10s")
+    secure.kvctl("put", "logins", "brief/flushed", "value", "--ttl", "90s")  # it must outlast all that follows
     kill_at_commit(secure, "flushed")
     secure.start_until_ready()
     assert secure.node.stop()[0] == 0
@@ -313,10 +313,13 @@ def write(cluster: Cluster, target: pathlib.Path) -> None:
     write_part(secure, target, "logged")
     kept["logged"] = write_hidden(secure, target, "logged")
     write_backups(secure, target)
-    secure.kvctl("put", "logins", "brief/logged", "value", "--ttl", "10s")
     answers = {question: secure.kvctl(*question.split()) for question in QUESTIONS}
     policies = secure.kvctl("keyspace", "list")
     caches = {name: secure.cache_sizes(name) for name in (*CACHES, "redis-cache")}
+    # The test waits for both brief keys to expire, in this order.
+    for brief in secure.kvctl("scan", "logins", "--prefix", "brief/", "--ttl"):
+        time.sleep(max(0, brief["ttl_ms"] / 1000 - 9))
+    secure.kvctl("put", "logins", "brief/logged", "value", "--ttl", "10s")
     secure.kvctl("watch", "logins", "--resume-file", f"{target}/logins.resume", "--until-ready")
     kill_at_commit(secure, "logged")
     if sorted_files(secure) != flushed:
