@@ -14,7 +14,7 @@ from pathlib import Path
 
 import compile_commands
 
-WITHOUT_ADMIN_API = ("storage", "exchange", "quorum", "watch", "service", "forwarding", "proto_peer")
+WITHOUT_ADMIN_API = ("storage", "redis", "service", "proto_internal")
 SMALL_TARGET = "quorate_common"
 
 
