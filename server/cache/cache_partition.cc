@@ -262,7 +262,38 @@ bool CachePartition::NeedsRound() const {
   return !in_round_ && BytesToFree() > 0 && !chooser_.is_exhausted() && Leads();
 }
 
+// A new leader may still be replaying its log, and then has a size that later entries reduce.
+// Evicting by that would remove keys that fit the budget.
+void CachePartition::CatchUp(uint64_t term) {
+  context_->host->Get(group_, /*key=*/"", {.deadline = context_->clock->Now() + kRoundTimeout},
+                      [self = shared_from_this(), term](const absl::StatusOr<ReadAnswer>& read) {
+                        if (read.ok()) {
+                          self->OnCaughtUp(term);
+                        } else {
+                          self->EndRound(0, 0);
+                        }
+                      });
+}
+
+void CachePartition::OnCaughtUp(uint64_t term) {
+  {
+    const MutexLock lock(&mutex_);
+    caught_up_term_ = term;
+    in_round_ = false;
+    if (!ClaimPump()) {
+      return;
+    }
+  }
+  PostPump();
+}
+
 void CachePartition::BeginRound() {
+  in_round_ = true;
+  if (const uint64_t term = context_->host->LedTerm(group_); term != caught_up_term_) {
+    context_->host->PostRead(group_, /*slow=*/false,
+                             [self = shared_from_this(), term] { self->CatchUp(term); });
+    return;
+  }
   // The survey goes first. From halfway to the limit, it takes turns with evictions.
   const CacheSize size = figures_.size;
   const bool is_urgent = size.bytes > (spec_.share_bytes + LimitOf(spec_)) / 2;
@@ -275,7 +306,6 @@ void CachePartition::BeginRound() {
               .keys = surveyed_last_ || failed_rounds_ > 1
                           ? kPageKeysMax
                           : std::clamp(keys, kPageKeysMin, kPageKeysMax)};
-  in_round_ = true;
   // Many partitions share a few readers. A Redis keyspace has one, which must not wait for KEYS.
   context_->host->PostRead(
       group_, /*slow=*/!spec_.is_redis, [self = shared_from_this(), round = std::move(round)] {

@@ -92,6 +92,9 @@ class CachePartition : public std::enable_shared_from_this<CachePartition> {
   // Runs on the control loop, and in Close.
   void Pump(bool is_tick);
   void BeginRound() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  // Runs on a reader, in place of the first round of a term.
+  void CatchUp(uint64_t term);
+  void OnCaughtUp(uint64_t term);
   // Orphaned pages must go before any key does.
   void SweepBefore(Round round);
   void OnSwept(Round round);
@@ -118,6 +121,8 @@ class CachePartition : public std::enable_shared_from_this<CachePartition> {
   int64_t credit_bytes_ ABSL_GUARDED_BY(mutex_) = 0;
   // Consecutive rounds that evicted nothing. After a few, each waits for a tick.
   int failed_rounds_ ABSL_GUARDED_BY(mutex_) = 0;
+  // The last term in which this replica led and had applied all entries of earlier terms.
+  uint64_t caught_up_term_ ABSL_GUARDED_BY(mutex_) = 0;
   MonotonicTime tick_at_ ABSL_GUARDED_BY(mutex_) = MonotonicTime::max();
   bool surveyed_last_ ABSL_GUARDED_BY(mutex_) = false;
   bool in_round_ ABSL_GUARDED_BY(mutex_) = false;

@@ -9,7 +9,7 @@ import time
 import cluster
 import golden_redis
 from cluster import NOT_FOUND, PATIENCE_S, REFUSED, Cluster, ClusterTest, wait_until
-from golden_directory import (CACHE_BUDGET_BYTES, CACHE_TTL_DAYS, CACHED_BYTES, CACHES, IN_REGION, PARTS, SPLIT_KEYS,
+from golden_directory import (CACHE_BUDGET_BYTES, CACHE_TTL_DAYS, CACHES, IN_REGION, PARTS, SPLIT_KEYS,
                               LoneNode, SecureNode, outcome_of)
 from golden_redis import CHUNKED_BYTES, DAY_S, filler
 
@@ -258,15 +258,13 @@ class FourthGoldenDirectoryTest(ThirdGoldenDirectoryTest):
         return sizes, records
 
     def test_caches_keep_their_counts_and_go_on_evicting(self):
-        """While a cache replays its log, it is above its budget once more, and may evict a few further keys."""
+        """While a cache replays its log, it is above its budget once more. It must not evict for that."""
         self.assertEqual(self.redis_cache_sizes, self.recorded["caches"]["redis-cache"])
         for name in CACHES:
             recorded = self.recorded["answers"][f"scan {name}"]
             sizes, records = self.cache_when_accounted(name, len(recorded))
-            keys = {each["key"] for each in records}
-            self.assert_same(records, [each for each in recorded if each["key"] in keys], name)
-            evicted_bytes = sum(len(each["key"]) + CACHED_BYTES for each in recorded if each["key"] not in keys)
-            self.assertEqual(sizes["bytes"] + evicted_bytes, self.recorded["caches"][name]["bytes"])
+            self.assert_same(records, recorded, name)
+            self.assertEqual(sizes["bytes"], self.recorded["caches"][name]["bytes"])
             self.cache_when_accounted(name, len(recorded) + self.lone.overfill(name, "new"))
         for part in PARTS:
             self.kvctl("get", "lfu", part)  # it has no ttl
