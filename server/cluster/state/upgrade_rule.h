@@ -1,9 +1,9 @@
 // What a cluster does with nodes and data of releases before kOldestRelease (feature_level.h).
 //
-// Such a cluster is upgraded by a full stop. Its nodes then announce their new level, and nothing
-// is served or logged until the cluster state holds that level for all of them. Only from then on
-// does an older build refuse to start on their directories. Before, it could be started again, and
-// would meet records that it misreads.
+// Such a cluster is upgraded by a full stop. Its nodes then announce their new level, and no
+// request is served and no command of a keyspace is logged until the cluster state holds that level
+// for all of them. Only from then on does an older build refuse to start on their directories.
+// Before, it could be started again, and would meet records that it misreads.
 #ifndef SERVER_CLUSTER_STATE_UPGRADE_RULE_H_
 #define SERVER_CLUSTER_STATE_UPGRADE_RULE_H_
 
