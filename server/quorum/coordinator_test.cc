@@ -101,6 +101,7 @@ TEST_F(CoordinatorTest, overlapping_reads_never_go_back_when_atomic) {
       Version::Make(1, StampFromMicros(time_.WallNow()) + 1, 1).ToBytes());
   OwnerOn(2).silent = false;
   ASSERT_EQ(Read()->value, "new");
+  EXPECT_EQ(ValueOn(2), "new") << "the read answered before a majority had stored its value";
   OwnerOn(1).silent = true;
   OwnerOn(3).silent = false;
   EXPECT_EQ(Read()->value, "new");
