@@ -192,6 +192,9 @@ void DiskSpace::Configure(Store store, rocksdb::Options* options) {
 #if ROCKSDB_MAJOR < 9  // later versions have no such option
     options->ignore_max_compaction_bytes_for_input = false;
 #endif
+    // RocksDB would preallocate up to two units for a new file, before the watchdog can look. The
+    // log store goes on doing so, for the speed of its write-ahead files.
+    options->allow_fallocate = store == Store::kLog;
     options->sst_partitioner_factory = std::make_shared<GapPartitionerFactory>();
     options->sst_file_manager = tracked.files;
     options->listeners.push_back(std::make_shared<Watchdog>(this));
@@ -510,10 +513,14 @@ std::set<uint64_t> DiskSpace::ReplicasWithoutRoom() {
   return replicas;
 }
 
-bool DiskSpace::IsOutOfRoom() const {
+int64_t DiskSpace::RoomNow() const {
   const VolumeSpace space = SpaceOfVolume(env_, options_.folder);
-  return space.total_bytes != 0 &&
-         std::cmp_less(space.free_bytes, memtable_bytes_ + applying_ + watchdog_bytes_);
+  return space.total_bytes == 0 ? room_.load()
+                                : static_cast<int64_t>(space.free_bytes) - memtable_bytes_;
+}
+
+bool DiskSpace::IsOutOfRoom() const {
+  return unit_ != 0 && RoomNow() < applying_ + watchdog_bytes_;
 }
 
 absl::Status DiskSpace::Compact(Store store, const std::string& begin, const std::string& end,
@@ -532,7 +539,10 @@ absl::Status DiskSpace::CompactOnce(Tracked& tracked, const std::string& begin,
                                     const std::string& end, uint64_t deleted_bytes,
                                     bool moves_blobs) {
   const MutexLock lock(&compact_mutex_);
-  watchdog_bytes_ = std::clamp(room_ / 2, kWatchdogUnitsMin * unit_, kWatchdogUnitsMax * unit_);
+  // The last measurement may still count the output of a compaction that was cancelled. Each try
+  // would then leave half as much as the one before, until a flush no longer fits.
+  const int64_t room = RoomNow();
+  watchdog_bytes_ = std::clamp(room / 2, kWatchdogUnitsMin * unit_, kWatchdogUnitsMax * unit_);
   const auto run = [&](const rocksdb::Slice& from, const rocksdb::Slice& to) {
     rocksdb::CompactRangeOptions options;
     options.exclusive_manual_compaction = false;
@@ -557,9 +567,9 @@ absl::Status DiskSpace::CompactOnce(Tracked& tracked, const std::string& begin,
                                ? run(begin, end)
                                : rocksdb::Status::CompactionTooLarge();
   // RocksDB expects as much output as input, but here most of the input is deleted.
-  if (status.IsCompactionTooLarge() && room_ > kWatchdogUnitsMin * unit_) {
+  if (status.IsCompactionTooLarge() && room > kWatchdogUnitsMin * unit_) {
     if (std::cmp_greater(BytesInFirstLevels(tracked.db),
-                         room_ - watchdog_bytes_ + static_cast<int64_t>(deleted_bytes))) {
+                         room - watchdog_bytes_ + static_cast<int64_t>(deleted_bytes))) {
       ShrinkFirstLevels(tracked.db, static_cast<uint64_t>(unit_), stopped_);
     }
     Force(&tracked, true);

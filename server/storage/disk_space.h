@@ -113,6 +113,8 @@ class DiskSpace {
   absl::Status CompactOnce(Tracked& tracked, const std::string& begin, const std::string& end,
                            uint64_t deleted_bytes, bool moves_blobs);
   void Force(Tracked* store, bool forced);
+  // Like room_, but looks at the disk.
+  [[nodiscard]] int64_t RoomNow() const;
   // Returns whether Compact has used all the room that it may.
   [[nodiscard]] bool IsOutOfRoom() const;
   // These run on the background loop.

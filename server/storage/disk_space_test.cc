@@ -63,6 +63,23 @@ class DiskSpaceTest : public testing::Test {
     ASSERT_TRUE(data_->Apply(batch).ok());
     ASSERT_TRUE(data_->Flush().ok());
   }
+  // Their compaction writes many files.
+  void WriteOverlappingFiles() {
+    rocksdb::DB* const db = data_->rocks();
+    ASSERT_TRUE(db->SetOptions({{"disable_auto_compactions", "true"},
+                                {"target_file_size_base", std::to_string(kUnit)}})
+                    .ok());
+    const std::string value(kUnit / 16, 'v');
+    for (int file = 0; file < 2; ++file) {
+      ApplyBatch batch;
+      for (int key = 100 + file; key < 400; key += 2) {
+        batch.PutValue(kReplica, std::to_string(key),
+                       {.version = Version::Make(1, 1), .value = value});
+      }
+      ASSERT_TRUE(data_->Apply(batch).ok());
+      ASSERT_TRUE(data_->Flush().ok());
+    }
+  }
   void SetFreeUnits(uint64_t units) {
     volume_.free_units = units;
     space_.Refresh();
@@ -100,20 +117,7 @@ TEST_F(DiskSpaceTest, WritesLeaveTheRoomOfARunningCompaction) {
 }
 
 TEST_F(DiskSpaceTest, ACompactionThatRunsOutOfRoomLeavesNoOutputBehind) {
-  rocksdb::DB* const db = data_->rocks();
-  ASSERT_TRUE(db->SetOptions({{"disable_auto_compactions", "true"},
-                              {"target_file_size_base", std::to_string(kUnit)}})
-                  .ok());
-  const std::string value(kUnit / 16, 'v');
-  for (int file = 0; file < 2; ++file) {
-    ApplyBatch batch;
-    for (int key = 100 + file; key < 400; key += 2) {
-      batch.PutValue(kReplica, std::to_string(key),
-                     {.version = Version::Make(1, 1), .value = value});
-    }
-    ASSERT_TRUE(data_->Apply(batch).ok());
-    ASSERT_TRUE(data_->Flush().ok());
-  }
+  WriteOverlappingFiles();
   const auto count_files = [this] {
     std::vector<std::string> names;
     EXPECT_TRUE(volume_.GetChildren(folder_.Sub("data"), &names).ok());
@@ -123,6 +127,14 @@ TEST_F(DiskSpaceTest, ACompactionThatRunsOutOfRoomLeavesNoOutputBehind) {
   compactions_->on_begin = [this] { volume_.free_units = 0; };
   EXPECT_TRUE(absl::IsResourceExhausted(space_.Compact(DiskSpace::Store::kData, "", "")));
   EXPECT_EQ(count_files(), before);
+}
+
+TEST_F(DiskSpaceTest, ACompactionLeavesHalfOfTheRoomThatReturnedSinceTheLastMeasurement) {
+  WriteOverlappingFiles();
+  SetFreeUnits(3);
+  volume_.free_units = 12;
+  compactions_->on_begin = [this] { volume_.free_units = 4; };
+  EXPECT_TRUE(absl::IsResourceExhausted(space_.Compact(DiskSpace::Store::kData, "", "")));
 }
 
 TEST_F(DiskSpaceTest, ARewriteDoesNotWaitForTheEntriesBehindIt) {
