@@ -7,8 +7,6 @@
 #ifndef TESTS_SIM_SIM_SCHEDULER_H_
 #define TESTS_SIM_SIM_SCHEDULER_H_
 
-#include <algorithm>
-#include <chrono>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -54,13 +52,8 @@ class SimScheduler {
   void Take(Duration time) {
     if (running_) {
       taken_ += time;
-      if (taken_ > std::chrono::seconds(1)) {
-        stalled_until_ = std::max(stalled_until_, Now() + taken_);
-      }
     }
   }
-  // Returns the latest end of an event that has taken more than a second. It may lie ahead.
-  [[nodiscard]] MonotonicTime stalled_until() const { return stalled_until_; }
   // For the rest of the present event nothing takes time.
   void TakeNoMore() {
     running_ = false;
@@ -120,7 +113,6 @@ class SimScheduler {
   Happening last_;
   bool running_ = false;  // an event that may take time
   Duration taken_{};
-  MonotonicTime stalled_until_;
   uint64_t hash_;
   std::vector<Due> heap_;
   std::vector<Event> events_;

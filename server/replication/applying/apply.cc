@@ -161,6 +161,7 @@ bool Applier::SetAside(ApplyWork& work) {
 }
 
 void Applier::Turn(std::vector<ApplyWork> work, raft::LogIndex prefetched) {
+  cold_entries_ = 0;
   for (ApplyWork& share : work) {
     if (SetAside(share)) {
       continue;
@@ -180,22 +181,7 @@ void Applier::Turn(std::vector<ApplyWork> work, raft::LogIndex prefetched) {
   }
   std::erase_if(work, [](const ApplyWork& share) { return share.replica == nullptr; });
   for (const ReplicaId replica : std::exchange(postponed_, {})) {
-    waiting_.at(replica).prefetched = prefetched;
-    if (waiting_.at(replica).for_space) {
-      RetryForSpace(replica);
-      continue;
-    }
-    if (IsChunk(waiting_.at(replica).work.front().entries.front())) {
-      joining_.push_back(replica);
-      if (joining_.size() == 1) {
-        JoinNext();
-      }
-      continue;
-    }
-    StartPrefetch(context_.get(), waiting_.at(replica).work,
-                  [this, replica](raft::LogIndex through) {
-                    Post([this, replica, through] { Resume(replica, through); });
-                  });
+    ResumeLater(replica, prefetched);
   }
   // Publish before serving reads, so that the feed is never behind a finished read.
   if (Commit() && !updates_.empty()) {
@@ -227,6 +213,27 @@ void Applier::Postpone(ApplyWork& work, ptrdiff_t entries, ptrdiff_t writes, boo
        .writes = SplitOff(work.writes, writes),
        .reads = std::exchange(work.reads, {}),
        .time_runs_from = std::exchange(work.time_runs_from, std::nullopt)});
+}
+
+void Applier::ResumeLater(ReplicaId replica, raft::LogIndex prefetched) {
+  Waiting& waiting = waiting_.at(replica);
+  waiting.prefetched = prefetched;
+  const raft::Entry& next = waiting.work.front().entries.front();
+  const auto resume = [this, replica](raft::LogIndex through) {
+    Post([this, replica, through] { Resume(replica, through); });
+  };
+  if (waiting.for_space) {
+    RetryForSpace(replica);
+  } else if (IsChunk(next)) {
+    joining_.push_back(replica);
+    if (joining_.size() == 1) {
+      JoinNext();
+    }
+  } else if (next.index <= prefetched) {
+    resume(prefetched);  // another prefetch would be evicted like the last
+  } else {
+    StartPrefetch(context_.get(), waiting.work, resume);
+  }
 }
 
 void Applier::Resume(ReplicaId replica, raft::LogIndex prefetched) {
@@ -354,6 +361,13 @@ std::optional<ReplicaState::Outcome> Applier::ApplyEntry(ReplicaState& replica,
   return std::nullopt;
 }
 
+bool Applier::WaitsForDisk(const ReplicaState& replica, const raft::Entry& entry,
+                           const internal::v1::Command* command, raft::LogIndex prefetched) {
+  return IsLastChunk(entry) ||
+         (command != nullptr && NeedsPrefetch(*context_->data, replica, *command, &batch_) &&
+          (entry.index > prefetched || ++cold_entries_ > kColdEntriesInTurnMax));
+}
+
 void Applier::ApplyEntries(ApplyWork& work, raft::LogIndex prefetched, FeedCollector* feed) {
   ReplicaState& replica = *work.replica;
   auto write = work.writes.begin();
@@ -374,9 +388,7 @@ void Applier::ApplyEntries(ApplyWork& work, raft::LogIndex prefetched, FeedColle
     if (command != nullptr && ReplicaState::NeedsEmptyBatch(*command) && !Commit()) {
       break;
     }
-    const bool reads = (joined_ == nullptr && IsLastChunk(entry)) ||
-                       (command != nullptr && entry.index > prefetched &&
-                        NeedsPrefetch(*context_->data, replica, *command, &batch_));
+    const bool reads = joined_ == nullptr && WaitsForDisk(replica, entry, command, prefetched);
     if (reads ||
         (command != nullptr && !TakeSpaceForRewrite(*context_, replica, *command, batch_))) {
       Postpone(work, &entry - work.entries.data(), write - work.writes.begin(), !reads);

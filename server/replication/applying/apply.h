@@ -81,6 +81,8 @@ class Applier : public std::enable_shared_from_this<Applier> {
   void Turn(std::vector<ApplyWork> work, raft::LogIndex prefetched);
   // Makes the replica wait with all of `work` after its first `entries` and `writes`.
   void Postpone(ApplyWork& work, ptrdiff_t entries, ptrdiff_t writes, bool for_space);
+  // Starts what a postponed replica waits for.
+  void ResumeLater(ReplicaId replica, raft::LogIndex prefetched);
   void Resume(ReplicaId replica, raft::LogIndex prefetched);
   void RetryForSpace(ReplicaId replica);
   static void RefuseReads(Waiting& waiting);
@@ -90,6 +92,9 @@ class Applier : public std::enable_shared_from_this<Applier> {
                                                   const internal::v1::Command* command);
   void InstallSnapshot(ApplyWork& work);
   void PoisonStore(const absl::Status& status);
+  // Returns whether the entry is left to a later turn, because applying it would read the disk.
+  bool WaitsForDisk(const ReplicaState& replica, const raft::Entry& entry,
+                    const internal::v1::Command* command, raft::LogIndex prefetched);
   // Applies one replica's entries, committing whenever the batch is full. If the replica is
   // watched, its changes are added to `update`.
   void ApplyEntries(ApplyWork& work, raft::LogIndex prefetched, FeedCollector* feed);
@@ -131,6 +136,7 @@ class Applier : public std::enable_shared_from_this<Applier> {
   std::vector<ChangeFeed::Update> updates_;
   std::map<ReplicaId, Waiting> waiting_;
   std::vector<ReplicaId> postponed_;  // in this turn, so their prefetches have not started
+  size_t cold_entries_ = 0;           // in this turn, that read the disk despite a prefetch
   // The replicas that wait at a last chunk. Only the first one's command is in memory.
   std::deque<ReplicaId> joining_;
   std::unique_ptr<JoinedCommand> joined_;  // for the next entry to apply

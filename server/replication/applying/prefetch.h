@@ -19,6 +19,9 @@ namespace quorate {
 // could evict the first records before they are applied.
 inline constexpr size_t kPrefetchKeysMax = 256;
 inline constexpr size_t kPrefetchBytesMax = size_t{8} << 20;
+// A small cache evicts them anyway, and the apply loop must then read them itself. After this many
+// such entries it gives the other replicas a turn.
+inline constexpr size_t kColdEntriesInTurnMax = 16;
 
 // Returns whether the replica would wait for the disk if it applied `command` next, into `batch`.
 [[nodiscard]] bool NeedsPrefetch(const DataStore& data, const ReplicaState& replica,

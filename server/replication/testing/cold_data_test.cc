@@ -284,6 +284,22 @@ TEST_F(ColdDataTest, APrefetchOutlastsAWriteInChunks) {
   EXPECT_EQ(Metric("quorate_prefetches_total"), 1);
 }
 
+TEST_F(ColdDataTest, APrefetchThatWasEvictedDoesNotHoldTheLoop) {
+  constexpr int kKeys = 3 * kColdEntriesInTurnMax;
+  node_.data_cache_bytes = 1;
+  Load(kKeys);
+  PendingAnswer<WriteAnswer> last;
+  for (int key = 1; key <= kKeys; ++key) {
+    last = cluster_.Write(1, DeleteOf(key));
+  }
+  PrefetchOnce();
+  node_.apply_loop->Resume();
+  ASSERT_TRUE(cluster_.scheduler.RunUntil([&] { return !IsStored(1); }));
+  EXPECT_TRUE(IsStored(kKeys)) << "the first turn has applied all";
+  EXPECT_TRUE(Release(last).result.existed());
+  EXPECT_EQ(Metric("quorate_prefetches_total"), 1);
+}
+
 TEST_F(ColdDataTest, RecordsAreLoadedBeforeTheyExpire) {
   Load(30, 5000, /*ttl_ms=*/10'000);
   ASSERT_TRUE(cluster_.scheduler.RunUntil([&] { return Metric("quorate_prefetches_total") > 0; }));

@@ -331,17 +331,6 @@ class Runner {
     }
   }
 
-  // A plan with slow reads has a block cache that cannot keep what a prefetch has read. One turn of
-  // a replica that catches up then holds its apply loop for seconds, and the other groups there
-  // wait. Returns how far such a turn reaches beyond the faults. The cap lets endless stalls fail
-  // the run.
-  [[nodiscard]] seconds StallOfSlowReads() const {
-    return plan_.knobs.read_delay_us == 0
-               ? seconds(0)
-               : std::clamp(std::chrono::ceil<seconds>(scheduler_.stalled_until() - healed_at_),
-                            seconds(0), seconds(30));
-  }
-
   // Within 10 virtual seconds each group has one leader and all replicas are equal. Owners of
   // quorum partitions have 17: questions to a node that has just died hold repair up for 5, the
   // next look comes within 3, and what is written after the first look of a DigestTracker is left
@@ -362,8 +351,7 @@ class Runner {
       if (missing.empty()) {
         return;
       }
-      allowed = seconds(agreement.waits_for_repair ? 17 : 10) + delay.AtMost(seconds(30)) +
-                StallOfSlowReads();
+      allowed = seconds(agreement.waits_for_repair ? 17 : 10) + delay.AtMost(seconds(30));
       scheduler_.RunFor(milliseconds(250));
     }
     if (Fine()) {
