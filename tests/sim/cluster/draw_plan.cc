@@ -138,6 +138,7 @@ absl::Status SetKnobs(const Kinds& kinds, const PlanOptions& options, SeededRand
     if (knobs->round_trip_ms > 0 && knobs->watch_page_bytes > 0) {
       knobs->watch_page_bytes = std::max<uint64_t>(knobs->watch_page_bytes, 2000);
     }
+    knobs->older_release = Chance(random, 0.15) ? 1 : 0;
   }
   for (const auto& [name, value] : options.settings) {
     status.Update(SetKnob(name, value, knobs));
@@ -229,6 +230,13 @@ absl::StatusOr<RunPlan> DrawPlan(const PlanOptions& options) {
   if (!lasting.empty() && mix.nodes >= 3) {
     AddLastingFault(lasting, mix, streams.RandomFor("lasting fault"), &plan.faults);
     plan.knobs.seconds += kLastingFaultTime.count();
+  }
+  if (plan.knobs.older_release != 0) {
+    SeededRandom random = streams.RandomFor("upgrade");
+    plan.faults.push_back(
+        {.at = milliseconds(UniformBelow(random, 1000 * (plan.knobs.seconds - calm))),
+         .kind = FaultKind::kUpgrade});
+    SortByTime(&plan.faults);
   }
   plan.operations = DrawOperations(kinds, plan.knobs, &streams);
   return plan;

@@ -5,6 +5,7 @@
 #include <array>
 #include <utility>
 
+#include "proto/feature_level.h"
 #include "raft/raft_node.h"
 #include "tests/sim/cluster/partition_shape.h"
 #include "tests/sim/cluster/sim_cluster.h"
@@ -34,6 +35,18 @@ bool Disturbs(const Fault& fault) {
   return !mends_disk && std::ranges::count(kHarmless, fault.kind) == 0;
 }
 
+absl::Status Upgrade(SimCluster* cluster) {
+  cluster->replication().feature_level = kFeatureLevelKnown;
+  absl::Status status;
+  for (uint32_t node = 1; node <= cluster->size(); ++node) {
+    if (cluster->IsRunning(node)) {
+      cluster->Crash(node, CrashKind::kProcess);
+      status.Update(cluster->Start(node));
+    }
+  }
+  return status;
+}
+
 }  // namespace
 
 bool SimCluster::HoldsBack(const Fault& fault) const {
@@ -51,13 +64,13 @@ absl::Status SimCluster::Inject(const Fault& fault) {
     case FaultKind::kRestart:
       return is_there ? Start(node) : absl::OkStatus();
     case FaultKind::kRestartCrash:
-      if (!is_there || IsRunning(node)) {
-        return absl::OkStatus();
-      }
-      ++counts_.injected["restart-crash"];
-      return StartAndCrash(node, static_cast<uint64_t>(fault.number));
+      return is_there && !IsRunning(node) ? StartAndCrash(node, static_cast<uint64_t>(fault.number))
+                                          : absl::OkStatus();
     case FaultKind::kLoseDisk:
       return is_there ? Replace(node) : absl::OkStatus();
+    case FaultKind::kUpgrade:
+      ++counts_.injected["upgrade"];
+      return Upgrade(this);
     case FaultKind::kResume:
       return is_there ? Resume(node) : absl::OkStatus();
     case FaultKind::kHeal:
@@ -196,6 +209,7 @@ bool SimCluster::InjectCrash(const Fault& fault, uint32_t node) {
 }
 
 absl::Status SimCluster::StartAndCrash(uint32_t node, uint64_t operations) {
+  ++counts_.injected["restart-crash"];
   if (machine(node).crashed()) {
     machine(node).Restart();
   }
@@ -423,6 +437,8 @@ Trouble SimCluster::trouble() {
       }
     }
   }
+  const auto view = NewestView();
+  now.slow = now.slow || (view != nullptr && view->feature_level() < replication_.feature_level);
   now.slow = now.slow || (!now.cut.empty() && membership_.relay_after == Duration::zero());
   return now;
 }

@@ -63,6 +63,7 @@ constexpr std::array kKindTexts = {
     KindText{FaultKind::kCorruptEach, "corrupt-each", "f"},
     KindText{FaultKind::kLieSync, "lie-sync", "ncm"},
     KindText{FaultKind::kSqueeze, "squeeze", "n0"},
+    KindText{FaultKind::kUpgrade, "upgrade", ""},
     KindText{FaultKind::kLoseDisk, "lose-disk", "n"},
 };
 struct CrashName {

@@ -15,6 +15,8 @@
 //   at 13.000s stop 2 power         hands over and stops cleanly; then its machine loses power
 //   at 13.000s restart 2
 //   at 13.000s restart-crash 2 17   power is lost in the 17th disk change of the start
+//   at 13.000s upgrade              all processes die and start again, as today's release from
+//                                   then on (the knob `older_release`); who is down stays down
 //   at 14.000s isolate NODE         from all nodes, both ways; clients still reach it
 //   at 14.000s strand NODE          the same, with every second client on its side alone
 //   at 14.000s split 1,2            these nodes from all others
@@ -124,6 +126,7 @@ enum class FaultKind : uint8_t {
   kCorruptEach,
   kLieSync,
   kSqueeze,
+  kUpgrade,
   kLoseDisk,  // `lose-disk 2`: it starts with an empty one. Never drawn, and outside the budget
 };
 

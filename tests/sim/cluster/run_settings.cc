@@ -33,6 +33,9 @@ void SetNodeOptions(const Knobs& knobs, SimCluster* cluster) {
   if (knobs.chunk_bytes > 0) {
     replication.chunks = {.whole_bytes_max = 80, .chunk_bytes = knobs.chunk_bytes};
   }
+  if (knobs.older_release != 0) {
+    replication.feature_level = kOlderLevel;
+  }
   cluster->SetRelays(knobs.relay != 0);
   if (knobs.request_rows_max > 0) {
     replication.request_rows_max = knobs.request_rows_max;

@@ -88,8 +88,8 @@ struct Trouble {
   std::set<uint32_t> failed{};  // running with a disk that takes no writes
   // Pairs of the other nodes between which one direction or both are cut.
   std::set<std::pair<uint32_t, uint32_t>> cut{};
-  // Links or disks are slow or unreliable, a disk has lost data, or a link is cut and relays are
-  // off. Then no time is promised.
+  // Links or disks are slow or unreliable, a disk has lost data, a link is cut and relays are off,
+  // or an upgrade waits for a node. Then no time is promised.
   bool slow = false;
   // All links delay messages a little, and lose none. No time is promised, but no node seems dead.
   bool distant = false;
@@ -98,6 +98,9 @@ struct Trouble {
 
   friend bool operator==(const Trouble&, const Trouble&) = default;
 };
+
+// What nodes announce to stand for a release that is upgraded by a full stop (upgrade_rule.h).
+inline constexpr uint32_t kOlderLevel = 21;
 
 // Nodes 1..N, each on a machine of its own, the founders in everybody's --join. Owned by the test;
 // one thread, all calls from outside the nodes' tasks.

@@ -16,7 +16,6 @@ using std::chrono::milliseconds;
 using std::chrono::seconds;
 using testing::HasSubstr;
 
-constexpr uint32_t kOlderLevel = 21;
 constexpr char kWithLeaders[] = "raft";
 constexpr char kWithOwners[] = "quorum";
 constexpr int kKeysEach = 8;
