@@ -6,12 +6,14 @@
 #include <utility>
 
 #include "fmt/format.h"
+#include "proto/feature_level.h"
 #include "server/cluster/planning/balancing.h"
 #include "server/cluster/planning/move_end.h"
 #include "server/cluster/planning/node_timers.h"
 #include "server/cluster/planning/read_replicas.h"
 #include "server/cluster/planning/replacements.h"
 #include "server/cluster/planning/step_list.h"
+#include "server/cluster/state/cluster_state.h"
 #include "server/cluster/state/cluster_state_moves.h"
 #include "server/cluster/state/cluster_state_policy.h"
 
@@ -224,15 +226,23 @@ OpenTask TaskOfDrain(NodeId node, const TaskSurvey::Drain& drain, bool replaced)
 OpenTask TaskOfAbsence(const ClusterState& state, NodeId node, uint64_t replicas,
                        const TaskSurvey& survey) {
   const bool too_many = survey.too_many_unavailable;
+  const bool is_half_upgraded = FeatureLevelIn(state) < kFeatureLevelOldest &&
+                                std::ranges::any_of(
+                                    state.nodes(),
+                                    [](const internal::v1::NodeRecord& record) {
+                                      return record.node().feature_level() >= kFeatureLevelOldest;
+                                    });
   OpenTask open{.subject = node.value(), .round = 1, .made_of_moves = true, .waits_to_begin = true};
   open.task.set_kind(kv::v1::TASK_KIND_REPLACE);
   open.task.add_from_nodes(node.value());
   open.task.set_left(replicas);
   open.task.set_unit("replicas");
-  open.task.set_stuck(too_many);
+  open.task.set_stuck(too_many || is_half_upgraded);
   open.task.set_waits_for(
-      too_many ? "at least a third of the nodes are unavailable, so none is replaced by itself: "
-                 "bring them back, or drain those that are gone for good (kvctl node drain)"
+      is_half_upgraded ? "nothing is rebuilt until the upgrade is complete: start it with this "
+                         "version, or remove it if it is gone for good (kvctl node remove)"
+      : too_many ? "at least a third of the nodes are unavailable, so none is replaced by itself: "
+                   "bring them back, or drain those that are gone for good (kvctl node drain)"
       : survey.irreplaceable.contains(node)
           ? "no other node can take its replicas: bring it back, or start a new node"
           : fmt::format("its replicas are rebuilt on other nodes once it has been unavailable "
