@@ -403,8 +403,10 @@ class SecuredTest(access_test.Secured):
         put, many = one("put", "a", "2"), {"do": "count", "keys": ["n"] * 8}
         for library in DRIVERS:
             with self.subTest(library=library):
-                expect(self.driver(library), "k", {**put, "options": {"timeout_ms": 3000}},
-                       {"outcome": "not-done", "message": lambda text: "TLS" in text})
+                # A driver that starts slowly may not even try to connect within its first call.
+                plain, brief = self.driver(library), {**put, "options": {"timeout_ms": 3000}}
+                wait_until(lambda: "TLS" in expect(plain, "k", brief, {"outcome": "not-done"})["message"],
+                           PATIENCE_S, "the error names TLS")
                 expect(self.driver(library, ca_file="ca.crt"), "k", put, refused("NO_NAME"))
                 expect(self.driver(library, ca_file="ca.crt", cert_file="admin.crt", key_file="admin.key"), "k", put)
                 with open(self.certs.path("own.token"), "w", encoding="utf-8-sig") as file:

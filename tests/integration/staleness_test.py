@@ -39,6 +39,8 @@ class Prober:
 
     def __init__(self, ports):
         self.idle = {port: [] for port in ports}
+        # A slow machine gets fewer probes a second. In a growing queue, each read would come too late to miss a write.
+        self.writers = asyncio.Semaphore(2)
         self.seen = collections.defaultdict(list)
         self.longest_ms = collections.defaultdict(list)  # the most that can lie between a write and its read
 
@@ -55,8 +57,10 @@ class Prober:
     async def probe(self, number):
         after_ms = TIMES_MS[number % len(TIMES_MS)]
         await asyncio.sleep(random.uniform(0, PROBES / PROBES_A_SECOND))
-        begun = time.monotonic()
-        if await self.ask("PUT", number) < 300:
+        async with self.writers:
+            begun = time.monotonic()
+            status = await self.ask("PUT", number)
+        if status < 300:
             await asyncio.sleep(after_ms / 1000)
             self.seen[after_ms].append({200: 1, 404: 0}[await self.ask("GET", number)])
             self.longest_ms[after_ms].append(1000 * (time.monotonic() - begun))
