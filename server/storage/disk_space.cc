@@ -567,7 +567,7 @@ absl::Status DiskSpace::CompactOnce(Tracked& tracked, const std::string& begin,
                                ? run(begin, end)
                                : rocksdb::Status::CompactionTooLarge();
   // RocksDB expects as much output as input, but here most of the input is deleted.
-  if (status.IsCompactionTooLarge() && room > kWatchdogUnitsMin * unit_) {
+  if (status.IsCompactionTooLarge() && unit_ != 0 && room > kWatchdogUnitsMin * unit_) {
     if (std::cmp_greater(BytesInFirstLevels(tracked.db),
                          room - watchdog_bytes_ + static_cast<int64_t>(deleted_bytes))) {
       ShrinkFirstLevels(tracked.db, static_cast<uint64_t>(unit_), stopped_);
