@@ -227,16 +227,17 @@ absl::StatusOr<RunPlan> DrawPlan(const PlanOptions& options) {
       fault.nodes = MachinesIn(RegionOfMachine(fault.nodes.front()), mix.nodes);
     }
   }
-  if (!lasting.empty() && mix.nodes >= 3) {
-    AddLastingFault(lasting, mix, streams.RandomFor("lasting fault"), &plan.faults);
-    plan.knobs.seconds += kLastingFaultTime.count();
-  }
+  // It is among the other faults, since its restarts would end a lasting one early.
   if (plan.knobs.older_release != 0) {
     SeededRandom random = streams.RandomFor("upgrade");
     plan.faults.push_back(
         {.at = milliseconds(UniformBelow(random, 1000 * (plan.knobs.seconds - calm))),
          .kind = FaultKind::kUpgrade});
     SortByTime(&plan.faults);
+  }
+  if (!lasting.empty() && mix.nodes >= 3) {
+    AddLastingFault(lasting, mix, streams.RandomFor("lasting fault"), &plan.faults);
+    plan.knobs.seconds += kLastingFaultTime.count();
   }
   plan.operations = DrawOperations(kinds, plan.knobs, &streams);
   return plan;
