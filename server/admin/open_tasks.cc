@@ -6,7 +6,6 @@
 #include <utility>
 
 #include "fmt/format.h"
-#include "proto/feature_level.h"
 #include "server/cluster/planning/balancing.h"
 #include "server/cluster/planning/move_end.h"
 #include "server/cluster/planning/node_timers.h"
@@ -226,21 +225,16 @@ OpenTask TaskOfDrain(NodeId node, const TaskSurvey::Drain& drain, bool replaced)
 OpenTask TaskOfAbsence(const ClusterState& state, NodeId node, uint64_t replicas,
                        const TaskSurvey& survey) {
   const bool too_many = survey.too_many_unavailable;
-  const bool is_half_upgraded = FeatureLevelIn(state) < kFeatureLevelOldest &&
-                                std::ranges::any_of(
-                                    state.nodes(),
-                                    [](const internal::v1::NodeRecord& record) {
-                                      return record.node().feature_level() >= kFeatureLevelOldest;
-                                    });
   OpenTask open{.subject = node.value(), .round = 1, .made_of_moves = true, .waits_to_begin = true};
   open.task.set_kind(kv::v1::TASK_KIND_REPLACE);
   open.task.add_from_nodes(node.value());
   open.task.set_left(replicas);
   open.task.set_unit("replicas");
-  open.task.set_stuck(too_many || is_half_upgraded);
+  open.task.set_stuck(too_many || survey.awaits_upgrade);
   open.task.set_waits_for(
-      is_half_upgraded ? "nothing is rebuilt until the upgrade is complete: start it with this "
-                         "version, or remove it if it is gone for good (kvctl node remove)"
+      survey.awaits_upgrade
+          ? "nothing is rebuilt until the upgrade is complete: start it with this "
+            "version, or remove it if it is gone for good (kvctl node remove)"
       : too_many ? "at least a third of the nodes are unavailable, so none is replaced by itself: "
                    "bring them back, or drain those that are gone for good (kvctl node drain)"
       : survey.irreplaceable.contains(node)
@@ -351,10 +345,10 @@ OpenTask TaskOfBlocked(const TaskSurvey::Blocked& blocked) {
 }  // namespace
 
 TaskSurvey SurveyTasks(const ClusterView& view, const NodeObservations& observed,
-                       const std::vector<BlockedPartition>& blocked) {
+                       const std::vector<BlockedPartition>& blocked, bool awaits_upgrade) {
   const ClusterState& state = view.state();
   const NodeConditions nodes(state, observed);
-  TaskSurvey survey;
+  TaskSurvey survey{.awaits_upgrade = awaits_upgrade};
   const auto count = [&survey](NodeId node) { ++survey.drains[node].replicas; };
   const PartitionPlacement meta = *PlacementOf(state, kMetaGroup.value());
   ForDrainedOf(meta, nodes, count);

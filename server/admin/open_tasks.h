@@ -49,6 +49,7 @@ struct TaskSurvey {
   std::map<NodeId, uint64_t> to_replace{};
   std::set<NodeId> irreplaceable{};  // of these, those whose replicas no other node can take
   bool too_many_unavailable = false;
+  bool awaits_upgrade = false;  // no replica moves until every node runs this version
   // What balancing has left to do. Both are 0 if it is off, or other moves come first.
   uint64_t balance_moves = 0;
   uint64_t balance_leaders = 0;
@@ -56,7 +57,8 @@ struct TaskSurvey {
 };
 
 [[nodiscard]] TaskSurvey SurveyTasks(const ClusterView& view, const NodeObservations& observed,
-                                     const std::vector<BlockedPartition>& blocked);
+                                     const std::vector<BlockedPartition>& blocked,
+                                     bool awaits_upgrade);
 
 // A task without history: it has no times yet, and is `stuck` only if something blocks it.
 struct OpenTask {

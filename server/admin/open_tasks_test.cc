@@ -7,7 +7,6 @@
 #include <vector>
 
 #include "gmock/gmock.h"
-#include "proto/feature_level.h"
 #include "server/admin/moving_fixture.h"
 #include "server/admin/task_history.h"
 
@@ -22,7 +21,7 @@ class TasksTest : public MovingTest {
   std::vector<kv::v1::Task> After(Duration time) {
     now_ += time;
     const ClusterView view(state_, NodeId(1));
-    survey_ = SurveyTasks(view, sights_, HeldUp(state_, sights_));
+    survey_ = SurveyTasks(view, sights_, HeldUp(state_, sights_), /*awaits_upgrade=*/false);
     return history_.Note(
         OpenTasks(view, sights_, survey_, [this](const kv::v1::Keyspace&) { return awaited_; }),
         now_);
@@ -147,17 +146,6 @@ TEST_F(TasksTest, ASilentNodeIsToBeReplacedUnlessTooManyAre) {
   EXPECT_THAT(OneAfter(kMinute, kv::v1::TASK_KIND_REPLACE).waits_for(), HasSubstr("for 300 s"));
   Lose(2);
   EXPECT_TRUE(OneAfter(kMinute, kv::v1::TASK_KIND_REPLACE).stuck());
-}
-
-TEST_F(TasksTest, ANodeThatAnUpgradeWaitsForIsNotReplaced) {
-  Begin(5, 2);
-  state_.mutable_settings()->set_replace_after_ms(300'000);
-  state_.mutable_nodes(0)->mutable_node()->set_feature_level(kFeatureLevelOldest);
-  state_.mutable_nodes(2)->mutable_node()->set_feature_level(kFeatureLevelOldest - 1);
-  Lose(3);
-  const kv::v1::Task task = OneAfter(kMinute, kv::v1::TASK_KIND_REPLACE);
-  EXPECT_TRUE(task.stuck());
-  EXPECT_THAT(task.waits_for(), HasSubstr("kvctl node remove"));
 }
 
 TEST_F(TasksTest, ASlowMoveIsNotStuckAndOneThatStandsStillIs) {

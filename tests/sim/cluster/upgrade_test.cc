@@ -120,6 +120,22 @@ TEST_P(UpgradeTest, RemovingALostNodeEndsTheWait) {
   ExpectServed(2);
 }
 
+TEST_P(UpgradeTest, TasksPromiseNoRebuildOfTheNodeThatIsWaitedFor) {
+  kv::v1::ChangeSettingsRequest replacing;
+  replacing.mutable_settings()->set_replace_after_ms(600'000);
+  const absl::Status changed = Ask(cluster_.node(1)->admin_service(), replacing);
+  ASSERT_TRUE(changed.ok()) << changed;
+  const uint64_t missing = UpgradeAllButOne();
+  scheduler_.RunFor(seconds(30));
+  const auto listed =
+      Await<client::ListTasksResult>([&](auto done) { client_.core().ListTasks({}, done); });
+  ASSERT_TRUE(listed.ok()) << listed.status;
+  ASSERT_EQ(listed.tasks.size(), 1);
+  EXPECT_THAT(listed.tasks[0].from_nodes, testing::ElementsAre(missing));
+  EXPECT_TRUE(listed.tasks[0].stuck);
+  EXPECT_THAT(listed.tasks[0].waits_for, HasSubstr("until the upgrade is complete"));
+}
+
 // It may still acknowledge writes, which would be lost.
 TEST_P(UpgradeTest, AnOlderNodeThatRunsIsNotRemoved) {
   const uint64_t older = UpgradeAllButOne();
