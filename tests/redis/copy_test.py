@@ -325,6 +325,8 @@ class CopyTest(served.ServedTest):
         self.assertEqual(set(contents_of(target)), {(3, b"a"), (3, b"a2")})
 
     def test_follow_fails_once_it_could_miss_changes(self) -> None:
+        # Under nohup this process ignores SIGHUP, and kvctl would inherit that.
+        self.addCleanup(signal.signal, signal.SIGHUP, signal.signal(signal.SIGHUP, signal.SIG_DFL))
         for trouble, text in (("config set notify-keyspace-events K$", "notify-keyspace-events KA"),
                               ("acl setuser default resetchannels", "NOPERM"),
                               (f"replicaof 127.0.0.1 {self.redis}", "needs a master"), ("", "incomplete")):
