@@ -253,7 +253,6 @@ void Node::ComposeServices() {
   parts.tasks =
       std::make_unique<TaskMonitor>(TaskMonitor::Parts{.clock = runtime_.clock,
                                                        .control = runtime_.workers[0],
-                                                       .view = &parts.view,
                                                        .membership = parts.membership.get(),
                                                        .policies = parts.policies.get(),
                                                        .transactions = parts.transactions.get(),

@@ -49,7 +49,7 @@ struct TaskSurvey {
   std::map<NodeId, uint64_t> to_replace{};
   std::set<NodeId> irreplaceable{};  // of these, those whose replicas no other node can take
   bool too_many_unavailable = false;
-  bool awaits_upgrade = false;  // no replica moves until every node runs this version
+  bool awaits_upgrade = false;  // no replica moves until every node runs 0.4.0 or later
   // What balancing has left to do. Both are 0 if it is off, or other moves come first.
   uint64_t balance_moves = 0;
   uint64_t balance_leaders = 0;

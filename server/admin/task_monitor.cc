@@ -92,8 +92,7 @@ std::vector<kv::v1::Task> TaskMonitor::Poll(const Report& report) {
   const ClusterView& view = *report->view;
   if (surveyed_ == nullptr || surveyed_->view != report->view ||
       surveyed_->passes != report->passes) {
-    survey_ = SurveyTasks(view, report->observed, *report->blocked,
-                          /*awaits_upgrade=*/!parts_.view->CheckUpgraded(view).ok());
+    survey_ = SurveyTasks(view, report->observed, *report->blocked, report->awaits_upgrade);
     surveyed_ = report;
   }
   const auto awaited = [this, &view](const kv::v1::Keyspace& keyspace) {

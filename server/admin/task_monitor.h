@@ -11,7 +11,6 @@
 #include "server/admin/task_history.h"
 #include "server/cluster/membership.h"
 #include "server/cluster/planning/replacements.h"
-#include "server/cluster/state/cluster_view.h"
 #include "server/jobs/copy/keyspace_copies.h"
 #include "server/maintenance/policy_changer.h"
 #include "server/runtime/metrics.h"
@@ -32,7 +31,6 @@ class TaskMonitor {
   struct Parts {
     const Clock* clock = nullptr;
     Executor* control = nullptr;
-    const PublishedView* view = nullptr;
     const Membership* membership = nullptr;
     const PolicyChanger* policies = nullptr;
     const Transactions* transactions = nullptr;

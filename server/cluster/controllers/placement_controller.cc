@@ -270,10 +270,12 @@ void PlacementController::Reconcile() {
   if (last_pass_.view == nullptr) {
     return;  // without a plan, we do not know what is blocked
   }
-  Publish(std::make_shared<const ReconcileReport>(ReconcileReport{.view = std::move(view),
-                                                                  .observed = std::move(observed),
-                                                                  .blocked = last_pass_.blocked,
-                                                                  .passes = last_pass_.number}));
+  Publish(std::make_shared<const ReconcileReport>(
+      ReconcileReport{.view = std::move(view),
+                      .observed = std::move(observed),
+                      .blocked = last_pass_.blocked,
+                      .passes = last_pass_.number,
+                      .awaits_upgrade = last_pass_.awaits_upgrade}));
 }
 
 void PlacementController::Publish(std::shared_ptr<const ReconcileReport> report) {
@@ -289,9 +291,10 @@ void PlacementController::RunPass(std::shared_ptr<const ClusterView> view,
   last_pass_.observed = observed;
   last_pass_.at = clock_->Now();
   last_pass_.disks_are_tight = plan.disks_are_tight;
+  last_pass_.awaits_upgrade = !parts_.view->CheckUpgraded(*last_pass_.view).ok();
   ++last_pass_.number;
   passes_.Add(1);
-  if (!parts_.view->CheckUpgraded(*last_pass_.view).ok()) {
+  if (last_pass_.awaits_upgrade) {
     plan.steps.clear();  // they would be refused
   }
   nothing_to_do_ = plan.steps.empty();

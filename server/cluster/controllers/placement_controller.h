@@ -33,7 +33,8 @@ struct ReconcileReport {
   NodeObservations observed;
   // Never null.
   std::shared_ptr<const std::vector<BlockedPartition>> blocked;
-  uint64_t passes = 0;  // grows whenever the reconciler has planned again
+  uint64_t passes = 0;          // grows whenever the reconciler has planned again
+  bool awaits_upgrade = false;  // the plan is not carried out until the upgrade is complete
 };
 
 // On the meta leader, runs the reconciler, starts replica moves and finishes completed ones. On
@@ -109,6 +110,7 @@ class PlacementController {
     MonotonicTime at;
     uint64_t number = 0;
     bool disks_are_tight = false;
+    bool awaits_upgrade = false;
     std::shared_ptr<const std::vector<BlockedPartition>> blocked =
         std::make_shared<const std::vector<BlockedPartition>>();
   };
