@@ -34,28 +34,6 @@ class OperatedNodes : protected RepartitioningNodes {
     });
     return text;
   }
-  std::vector<client::ClusterTask> Tasks() {
-    const auto listed = Await<client::ListTasksResult>(
-        [&](auto done) { client_.core().ListTasks({.timeout = kTimeout}, done); });
-    EXPECT_TRUE(listed.ok()) << listed.status;
-    return listed.tasks;
-  }
-  // Sends it once to that machine, or with 0 to whichever node serves it.
-  template <class Request>
-  client::AdminResult<Request> Send(const Request& request, uint32_t machine = 0) {
-    return Await<client::AdminResult<Request>>([&](auto done) {
-      client_.core().CallAdmin(
-          machine == 0 ? "" : SimCluster::AddressOf(machine), request, {.timeout = kTimeout},
-          client::Handler<client::AdminResult<Request>>(done),
-          [](auto response, auto& result) { result.response = std::move(response); });
-    });
-  }
-  void ReplaceNodesAfter(Duration silence) {
-    kv::v1::ChangeSettingsRequest request;
-    request.mutable_settings()->set_replace_after_ms(
-        static_cast<uint64_t>(silence / std::chrono::milliseconds(1)));
-    ASSERT_TRUE(Send(request).ok());
-  }
   // Adds 1 to `key` in the first keyspace, and to `other_key` in `other`.
   client::TransactionResult AddToBoth(const std::string& key, const std::string& other,
                                       const std::string& other_key,

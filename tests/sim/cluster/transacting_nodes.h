@@ -149,11 +149,6 @@ class TransactingNodes : public ::testing::Test, protected WholeNodes {
       client_.core().Scan("b", range, {.timeout = kBriefly, .reverse = reverse}, done);
     });
   }
-  std::vector<client::ClusterTask> Tasks() {
-    return Await<client::ListTasksResult>(
-               [&](auto done) { client_.core().ListTasks({.timeout = kTimeout}, done); })
-        .tasks;
-  }
   void Drop(const std::string& name) {
     const auto dropped = Await<client::DropKeyspaceResult>(
         [&](auto done) { client_.core().DropKeyspace(name, {.timeout = kTimeout}, done); });

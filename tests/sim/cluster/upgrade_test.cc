@@ -4,6 +4,7 @@
 
 #include <random>
 #include <string>
+#include <vector>
 
 #include "proto/feature_level.h"
 #include "server/node.h"
@@ -52,6 +53,11 @@ class UpgradeTest : public testing::TestWithParam<uint64_t>, protected WholeNode
     const client::Policy policy{.replication = client::Replication::kQuorum, .partitions = 1};
     return Await<client::CreateKeyspaceResult>(
         [&](auto done) { client_.core().CreateKeyspace(name, policy, {}, done); });
+  }
+  absl::Status Remove(uint64_t node) {
+    return Await<client::DrainNodeResult>(
+               [&](auto done) { client_.core().RemoveNode(node, {}, done); })
+        .status;
   }
   void WriteAll(const std::string& value) {
     WriteKeys(kWithLeaders, kKeysEach, value);
@@ -114,26 +120,49 @@ TEST_P(UpgradeTest, NothingIsServedUntilTheLastNodeIsUpgraded) {
 TEST_P(UpgradeTest, RemovingALostNodeEndsTheWait) {
   const uint64_t lost = UpgradeAllButOne();
   ExpectNothingServedWithout(lost);
-  const auto removed =
-      Await<client::DrainNodeResult>([&](auto done) { client_.core().RemoveNode(lost, {}, done); });
-  ASSERT_TRUE(removed.ok()) << removed.status;
+  ASSERT_EQ(Remove(lost), absl::OkStatus());
   ExpectServed(2);
 }
 
+TEST_P(UpgradeTest, OneSurvivorOfTheFullStopRecoversItsData) {
+  const auto id_of = [this](uint32_t machine) {
+    return cluster_.node(machine)->identity().node_id.value();
+  };
+  const std::vector<uint64_t> lost = {id_of(2), id_of(3)};
+  scheduler_.RunFor(seconds(2));  // so that the survivor has every write
+  CrashAll(CrashKind::kProcess);
+  Restart(1);
+  scheduler_.RunFor(seconds(10));
+  kv::v1::RecoverClusterRequest cluster;
+  cluster.set_node_id(id_of(1));
+  cluster.set_accept_loss(true);
+  ASSERT_EQ(Send(cluster, 1).status, absl::OkStatus());
+  for (const client::ReplicaStatus& replica : ReplicasOn(1, kWithLeaders)) {
+    kv::v1::RecoverPartitionRequest partition;
+    partition.set_keyspace(kWithLeaders);
+    partition.set_partition(replica.partition);
+    partition.set_from_node(id_of(1));
+    partition.set_incarnation(replica.incarnation);
+    partition.set_accept_loss(true);
+    ASSERT_EQ(Send(partition).status, absl::OkStatus());
+  }
+  for (const uint64_t node : lost) {
+    EXPECT_THAT(cluster_.node(1)->readiness().Reason(), HasSubstr("serves nothing"));
+    ASSERT_EQ(Remove(node), absl::OkStatus());
+  }
+  ExpectKeys(kWithLeaders, kKeysEach, "old");
+}
+
 TEST_P(UpgradeTest, TasksPromiseNoRebuildOfTheNodeThatIsWaitedFor) {
-  kv::v1::ChangeSettingsRequest replacing;
-  replacing.mutable_settings()->set_replace_after_ms(600'000);
-  const absl::Status changed = Ask(cluster_.node(1)->admin_service(), replacing);
-  ASSERT_TRUE(changed.ok()) << changed;
+  ReplaceNodesAfter(std::chrono::minutes(10));
   const uint64_t missing = UpgradeAllButOne();
   scheduler_.RunFor(seconds(30));
-  const auto listed =
-      Await<client::ListTasksResult>([&](auto done) { client_.core().ListTasks({}, done); });
-  ASSERT_TRUE(listed.ok()) << listed.status;
-  ASSERT_EQ(listed.tasks.size(), 1);
-  EXPECT_THAT(listed.tasks[0].from_nodes, testing::ElementsAre(missing));
-  EXPECT_TRUE(listed.tasks[0].stuck);
-  EXPECT_THAT(listed.tasks[0].waits_for, HasSubstr("until the upgrade is complete"));
+  const std::vector<client::ClusterTask> tasks = Tasks();
+  ASSERT_EQ(tasks.size(), 1);
+  EXPECT_THAT(tasks[0].from_nodes, testing::ElementsAre(missing));
+  EXPECT_TRUE(tasks[0].stuck);
+  EXPECT_THAT(tasks[0].waits_for, HasSubstr("until the upgrade is complete"));
+  EXPECT_THAT(tasks[0].waits_for, HasSubstr("kvctl node remove"));
 }
 
 // It may still acknowledge writes, which would be lost.
@@ -141,9 +170,7 @@ TEST_P(UpgradeTest, AnOlderNodeThatRunsIsNotRemoved) {
   const uint64_t older = UpgradeAllButOne();
   Restart(3, kOlderLevel);
   scheduler_.RunFor(seconds(10));
-  const auto removed = Await<client::DrainNodeResult>(
-      [&](auto done) { client_.core().RemoveNode(older, {}, done); });
-  EXPECT_THAT(removed.status.ToString(), HasSubstr("is alive"));
+  EXPECT_THAT(Remove(older).ToString(), HasSubstr("is alive"));
 }
 
 TEST_P(UpgradeTest, TheClusterIsNotRecoveredBesideOlderNodes) {

@@ -11,6 +11,7 @@
 #include <string>
 #include <vector>
 
+#include "client/src/admin/admin_call.h"
 #include "client/src/client_core.h"
 #include "tests/sim/cluster/sim_client.h"
 #include "tests/sim/cluster/sim_cluster.h"
@@ -91,6 +92,28 @@ class WholeNodes {
     });
     EXPECT_TRUE(answer.ok()) << machine << ": " << answer.status;
     return answer.replicas;
+  }
+  std::vector<client::ClusterTask> Tasks() {
+    const auto listed = Await<client::ListTasksResult>(
+        [&](auto done) { client_.core().ListTasks({.timeout = kTimeout}, done); });
+    EXPECT_TRUE(listed.ok()) << listed.status;
+    return listed.tasks;
+  }
+  // Sends it once to that machine, or with 0 to whichever node serves it.
+  template <class Request>
+  client::AdminResult<Request> Send(const Request& request, uint32_t machine = 0) {
+    return Await<client::AdminResult<Request>>([&](auto done) {
+      client_.core().CallAdmin(
+          machine == 0 ? "" : SimCluster::AddressOf(machine), request, {.timeout = kTimeout},
+          client::Handler<client::AdminResult<Request>>(done),
+          [](auto response, auto& result) { result.response = std::move(response); });
+    });
+  }
+  void ReplaceNodesAfter(Duration silence) {
+    kv::v1::ChangeSettingsRequest request;
+    request.mutable_settings()->set_replace_after_ms(
+        static_cast<uint64_t>(silence / std::chrono::milliseconds(1)));
+    ASSERT_TRUE(Send(request).ok());
   }
 
   // How many groups the machine's node leads, as it knows itself.
