@@ -126,6 +126,33 @@ class WatchHttpTest(cluster.ClusterTest):
             versions = [data["version"] for kind, data in watcher.events[2:] if data["partition"] == partition]
             self.assertEqual(versions, sorted(versions))
 
+    def test_a_client_that_breaks_off_within_the_current_state_is_reset(self):
+        nodes, port = self.new_cluster(1), Port()
+        nodes.nodes[0].start("--http-data", port.address)
+        nodes.nodes[0].wait_up()
+        self.assert_code(cluster.DONE, nodes.kvctl_again("init"))
+        nodes.nodes[0].wait_ready()
+        nodes.create_keyspace("w", "--partitions", "1", replicas=1)
+        self.write(port, range(3))
+        watcher = Watcher("")
+        self.addCleanup(watcher.close)
+
+        def kinds_until(last):
+            """Keeps each id at once, as a browser's EventSource does."""
+            watcher.connect(port)
+            kinds = []
+            while last not in kinds:
+                kind, _, token = watcher.next_event()
+                watcher.last_id = token or watcher.last_id
+                kinds.append(kind)
+            return [kind for kind in kinds if kind != "progress"]
+
+        self.assertEqual(kinds_until("present"), ["present"])
+        self.assert_code(cluster.DONE, nodes.kvctl_again("del", "w", "in/0"))
+        self.assertEqual(kinds_until("ready"), ["reset", "present", "present", "ready"])
+        self.write(port, [3])
+        self.assertEqual(kinds_until("put"), ["put"])
+
 
 if __name__ == "__main__":
     cluster.main()

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include <algorithm>
 #include <string_view>
 
 #include "common/encoding.h"
@@ -10,6 +11,7 @@
 #include "server/front/http/http_head.h"
 #include "server/front/http/http_text.h"
 #include "server/service/json_text.h"
+#include "server/watch/watch_token.h"
 
 namespace quorate {
 namespace {
@@ -40,6 +42,11 @@ void AppendEventFields(const kv::v1::WatchEvent& event, bool keys_only, std::str
   }
 }
 
+std::string ProgressEvent(const kv::v1::WatchResponse& message) {
+  return fmt::format("event: progress\ndata: {{\"stalled_partitions\":[{}]}}\n",
+                     fmt::join(message.stalled_partitions(), ","));
+}
+
 }  // namespace
 
 HttpAnswer HttpWatchAnswer() {
@@ -61,6 +68,21 @@ absl::Status CheckHttpWatchToken(const kv::v1::WatchResponse& message) {
                   bytes, kWatchTokenBytesMax));
 }
 
+std::string HttpWatchOpeningEvent(const kv::v1::WatchResponse& message) {
+  if (HttpWatchEventCount(message) == 1) {
+    return "";
+  }
+  const auto token = DecodeWatchToken(message.resume_token());
+  if (!token.ok() ||
+      (token->ready && !std::ranges::contains(message.events(), kv::v1::WATCH_EVENT_KIND_READY,
+                                              &kv::v1::WatchEvent::kind))) {
+    return "";
+  }
+  // No keyspace has the id 0, so every node takes this for the token of a dropped one.
+  const WatchToken gap{.bounds_hash = token->bounds_hash, .keyspace_id = 0};
+  return fmt::format("{}id: {}\n\n", ProgressEvent(message), ToHex(EncodeWatchToken(gap)));
+}
+
 int HttpWatchEventCount(const kv::v1::WatchResponse& message) {
   const bool progress = message.events().empty() || !message.stalled_partitions().empty();
   return message.events_size() + (progress ? 1 : 0);
@@ -71,11 +93,10 @@ void AppendHttpWatchEvent(const kv::v1::WatchResponse& message, int index, bool 
   if (index < message.events_size()) {
     *text += fmt::format("event: {}\ndata: {{", NameOfEventKind(message.events(index).kind()));
     AppendEventFields(message.events(index), keys_only, text);
+    *text += "}\n";
   } else {
-    *text += fmt::format("event: progress\ndata: {{\"stalled_partitions\":[{}]",
-                         fmt::join(message.stalled_partitions(), ","));
+    *text += ProgressEvent(message);
   }
-  *text += "}\n";
   if (index + 1 == HttpWatchEventCount(message)) {
     *text += fmt::format("id: {}\n", ToHex(message.resume_token()));
   }

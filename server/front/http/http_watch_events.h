@@ -17,6 +17,11 @@ namespace quorate {
 // Fails if the resume token is too long for the client to send back in a header.
 [[nodiscard]] absl::Status CheckHttpWatchToken(const kv::v1::WatchResponse& message);
 
+// Returns the event that goes before those of `message`, or nothing. The current state is read
+// afresh on resume, so a client that has acted on a part of such a message could keep a key that
+// has since been deleted. This event's id makes that client's next watch begin with a reset.
+[[nodiscard]] std::string HttpWatchOpeningEvent(const kv::v1::WatchResponse& message);
+
 // Returns at least 1. A message without events, or with stalled partitions, adds `progress` last.
 [[nodiscard]] int HttpWatchEventCount(const kv::v1::WatchResponse& message);
 // Only the last event has the resume token as its id, since the token covers the whole message.
