@@ -77,7 +77,7 @@ class EverydayTest(ClusterTest):
         gone = self.nodes.kvctl("del", "t", "none", "[a,b]", "{}", "status").json()["results"]
         self.assertEqual([each["existed"] for each in gone], [False, True, True, True])
         self.assert_code(DONE, self.nodes.kvctl("del", "t", "x", "y", "--", "-z"))
-        self.assert_code(NOT_FOUND, self.nodes.kvctl("--keyspace", "t", "del", "a", "-5"))
+        self.assert_code(USAGE, self.nodes.kvctl("--keyspace", "t", "del", "a", "-5"))
         self.assertEqual(set(self.nodes.export("t")), {"a", "b"})
         self.assertEqual(self.nodes.kvctl("incr", "t", "n", output="raw").output, "1\n")
         # The advice is left out where it would keep the error waiting.

@@ -258,15 +258,21 @@ class KvctlTest(ClusterTest):
         self.assertEqual(self.kvctl_run(*words, "--durability", "buffered", KVCTL_DURABILITY="bufered").code, DONE)
 
     def test_a_flag_without_effect_gets_a_warning(self):
-        for words, warning in ((["count", "t", "--keyspace", "other"], "--keyspace is ignored"),
-                               (["context", "set", "warned", "timeout=3s", "--keyspace", "t"], "is not saved"),
+        for words, warning in ((["context", "set", "warned", "timeout=3s", "--keyspace", "t"], "is not saved"),
                                (["batch", "t", "-", "--hex"], "only to the output")):
             with self.subTest(words=words):
                 result = self.kvctl_run(*words, stdin=b'{"op":"get","key":"k"}')
                 self.assertEqual(result.code, DONE, result.errors)
                 self.assertIn(warning, result.errors)
-        self.assertNotIn("ignored", self.kvctl_run("count", "--keyspace", "t").errors)
-        self.assertNotIn("ignored", self.kvctl_run("count", "t", KVCTL_KEYSPACE="other").errors)
+
+    def test_a_command_that_names_two_keyspaces_touches_neither(self):
+        self.assertEqual(self.kvctl_run("put", "t", "spared", "v").code, DONE)
+        refused = self.kvctl_run("--keyspace", "other", "del", "t", "spared")
+        self.assertEqual(refused.code, USAGE)
+        self.assertIn("--keyspace names other", refused.errors)
+        self.assertEqual(self.kvctl_run("get", "--keyspace", "t", "spared").code, DONE)
+        self.assertEqual(self.kvctl_run("get", "--keyspace", "t", "t", "spared").code, DONE)
+        self.assertEqual(self.kvctl_run("del", "t", "spared", KVCTL_KEYSPACE="other").code, DONE)
 
     def test_an_empty_session_file_means_none(self):
         self.assertEqual(self.kvctl_run("put", "t", "k", "v", "--session-file", "").code, DONE)

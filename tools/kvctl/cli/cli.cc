@@ -484,8 +484,10 @@ int RunCommandLine(int argc, char** argv) {
   options->raw_csv = parser.flags().raw_csv;
   options->typed_flags = typed.flags;
   options->keyspace_argument = KeyspaceArgument(ReadWords(parser.info(), words));
+  if (const absl::Status named = CheckOneKeyspace(*options); !named.ok()) {
+    return refuse(std::string(named.message()));
+  }
   Context context(*std::move(options));
-  context.WarnOfUnusedKeyspace();
   return context.Report(parser.Run(context));
 }
 

@@ -211,14 +211,6 @@ void Context::Warn(std::string_view message) const {
   }
 }
 
-void Context::WarnOfUnusedKeyspace() const {
-  const std::string& used = options_.keyspace_argument;
-  if (options_.typed_flags.contains("--keyspace") && !used.empty() && used != options_.keyspace) {
-    Warn(fmt::format("--keyspace is ignored: the first argument, {}, is the keyspace",
-                     Printable(used)));
-  }
-}
-
 ErrorReport Context::DescribeFailure(const client::Result& result) {
   std::string message(result.status.message());
   if (result.reason == client::Reason::kKeyspaceNotFound && client_ != nullptr && !json()) {

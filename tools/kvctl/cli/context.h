@@ -74,7 +74,6 @@ class Context {
   void Notify(std::string_view state, std::string_view message) const;
   // Reports a typed flag that has no effect. Silent with JSON, where scripts parse standard error.
   void Warn(std::string_view message) const;
-  void WarnOfUnusedKeyspace() const;
 
   // Call it once a step of the command has changed the cluster, or may have. No later failure then
   // claims that nothing was applied: the exit codes that promise this become kExitUnknown. Their

@@ -6,6 +6,7 @@
 #include "common/status_macros.h"
 #include "fmt/format.h"
 #include "tools/kvctl/cli/config_file.h"
+#include "tools/kvctl/output/encoding.h"
 
 namespace quorate::kvctl {
 namespace {
@@ -155,6 +156,18 @@ std::string KeyspaceArgument(const TypedLine& line) {
   const auto& arguments = line.command().arguments;
   const bool takes_keyspace = !arguments.empty() && arguments[0].meaning == "KEYSPACE";
   return takes_keyspace && !line.arguments.empty() ? line.arguments[0] : "";
+}
+
+absl::Status CheckOneKeyspace(const GlobalOptions& options) {
+  const std::string& argument = options.keyspace_argument;
+  if (!options.typed_flags.contains("--keyspace") || options.keyspace.empty() || argument.empty() ||
+      argument == options.keyspace) {
+    return absl::OkStatus();
+  }
+  return Refuse(fmt::format(
+      "--keyspace names {}, but the first argument, {}, stands where the keyspace belongs; give "
+      "the keyspace as the first argument, and leave out --keyspace",
+      options.keyspace, Printable(argument)));
 }
 
 std::optional<std::vector<std::string>> TakeProgram(const CommandInfo& root,

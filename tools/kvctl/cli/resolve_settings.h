@@ -35,6 +35,9 @@ absl::StatusOr<GlobalOptions> ResolveSettings(const std::map<std::string, std::s
 std::vector<std::string> WithKeyspace(const TypedLine& line, std::vector<std::string> words,
                                       const std::string& keyspace);
 
+// Fails if --keyspace and the command's first argument name different keyspaces.
+absl::Status CheckOneKeyspace(const GlobalOptions& options);
+
 // For watch and lock, cuts *words at "--" and returns what followed, because CLI11 would read "[
 // a,b ]" as a list. Returns nullopt for other commands, or without "--".
 std::optional<std::vector<std::string>> TakeProgram(const CommandInfo& root,
