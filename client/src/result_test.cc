@@ -18,6 +18,7 @@ namespace {
 
 using ::testing::Contains;
 using ::testing::ElementsAre;
+using ::testing::HasSubstr;
 using ::testing::IsEmpty;
 
 TEST(ResultTest, VersionsAndRequestIdsSurviveBeingPrinted) {
@@ -228,6 +229,10 @@ TEST(ExplainTest, TellsWhatAChangeGainsAndLoses) {
   const ChangeExplanation any = ExplainChange({}, {.read = ReadMode::kAny});
   EXPECT_THAT(any.gained, ElementsAre("reads go on where 1 of 3 replicas can be reached"));
   EXPECT_EQ(any.lost.size(), 4u);
+  for (const ReadMode fresher : {ReadMode::kBounded, ReadMode::kSession}) {
+    EXPECT_EQ(ExplainChange({.read = ReadMode::kAny}, {.read = fresher}).lost, any.gained);
+    EXPECT_THAT(ExplainChange({}, {.read = fresher}).gained, ElementsAre(HasSubstr(", until")));
+  }
 
   Policy local = quorum;
   local.replicas = 6;

@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <chrono>
 #include <cstdint>
+#include <string_view>
 #include <utility>
 
 #include "client/src/admin/policy_knobs.h"
@@ -56,6 +57,10 @@ std::vector<std::pair<uint64_t, std::string>> PromisesOf(const Policy& policy) {
       policy.staleness_bound_ms == 0 ? kStalenessBoundMsDefault : policy.staleness_bound_ms;
   const bool any_owner = !quorum && !linearizable;
   const uint32_t reached = sloppy || any_owner ? 1 : read;
+  // A replica that is cut off serves such reads only for a while.
+  const bool for_a_while = any_owner && replicas > 1 && mode != ReadMode::kAny;
+  const std::string_view until = mode == ReadMode::kBounded ? ", until it is older than the bound"
+                                                            : ", until it is behind the session";
   const uint32_t taken = sloppy ? 1 : write;
   const auto changes = policy.changes.value_or(std::chrono::milliseconds::zero());
   const auto changes_ms = static_cast<uint64_t>(std::max<int64_t>(changes.count(), 0));
@@ -76,7 +81,9 @@ std::vector<std::pair<uint64_t, std::string>> PromisesOf(const Policy& policy) {
       {quorum || policy.lease == LeaseUse::kOff ? 1 : 0, "reads do not trust clocks"},
       {write - 1, fmt::format("an acknowledged write survives the loss of {} disk{}", write - 1,
                               write == 2 ? "" : "s")},
-      {replicas - reached, "reads go on " + WhereReached(policy.read_quorum, reached, replicas)},
+      {(2 * (replicas - reached)) - (for_a_while ? 1 : 0),
+       fmt::format("reads go on {}{}", WhereReached(policy.read_quorum, reached, replicas),
+                   for_a_while ? until : "")},
       {replicas - taken, "writes go on " + WhereReached(policy.write_quorum, taken, replicas) +
                              (sloppy ? ", or other nodes in their place" : "")},
       {fsync ? 1 : 0, "an acknowledged write survives power loss of all machines at once"},
