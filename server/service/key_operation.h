@@ -46,7 +46,7 @@ template <class Operation>
                                             const kv::v1::KeyspacePolicy& policy) {
   absl::Status status;
   if constexpr (requires { operation.value(); }) {
-    status = CheckValue(operation.value(), policy.value_bytes_max());
+    status = CheckValue(operation.value(), policy);
   }
   if constexpr (requires { operation.ttl_ms(); }) {
     status.Update(CheckTtl("ttl_ms", operation.ttl_ms(), policy));

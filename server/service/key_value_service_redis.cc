@@ -12,6 +12,7 @@
 #include "server/replication/applying/deduplication_table.h"
 #include "server/service/key_value_service.h"
 #include "server/service/redis_routing.h"
+#include "server/service/validate.h"
 
 namespace quorate {
 
@@ -57,7 +58,7 @@ void NodeKeyValueService::Handle(const CallContext& call, const ExecuteRequest& 
                      : std::make_shared<const ExecuteRequest>(request),
       .group = admitted->group(),
       .deadline = admitted->deadline,
-      .value_bytes_max = policy.value_bytes_max(),
+      .value_bytes_max = ValueBytesMaxOf(policy),
       .allows_scripts = policy.scripts() == kv::v1::SCRIPT_USE_ON,
       .is_cache = IsCache(policy),
       .done = std::move(reply)};

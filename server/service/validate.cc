@@ -7,6 +7,7 @@
 #include "common/status_macros.h"
 #include "fmt/format.h"
 #include "proto/error_detail.h"
+#include "proto/keyspace_settings.h"
 #include "server/cluster/state/keyspace_policy.h"
 
 namespace quorate {
@@ -124,13 +125,27 @@ absl::Status CheckKey(std::string_view key) {
   return absl::OkStatus();
 }
 
-absl::Status CheckValue(std::string_view value, uint32_t value_bytes_max) {
-  const uint32_t bound = std::min(value_bytes_max, kValueBytesMax);
-  if (value.size() > bound) {
-    return InvalidField("value", fmt::format("must be at most {} bytes in this keyspace, not {}",
-                                             bound, value.size()));
+uint32_t ValueBytesMaxOf(const kv::v1::KeyspacePolicy& policy) {
+  const uint32_t bound = std::min(policy.value_bytes_max(), kValueBytesMax);
+  if (!IsCache(policy)) {
+    return bound;
   }
-  return absl::OkStatus();
+  const uint64_t share = std::max<uint64_t>(policy.budget_bytes() / policy.partitions(), 1);
+  return static_cast<uint32_t>(
+      std::min<uint64_t>(bound, share - (share / 10)));  // the rest: its key
+}
+
+absl::Status CheckValue(std::string_view value, const kv::v1::KeyspacePolicy& policy) {
+  const uint32_t bound = ValueBytesMaxOf(policy);
+  if (value.size() <= bound) {
+    return absl::OkStatus();
+  }
+  return InvalidField(
+      "value",
+      fmt::format("must be at most {} bytes in this keyspace, not {}{}", bound, value.size(),
+                  IsCache(policy) && bound < policy.value_bytes_max()
+                      ? ", to fit its partition's share of the cache; raise --budget"
+                      : ""));
 }
 
 absl::Status CheckCondition(const kv::v1::Condition& condition) {

@@ -25,7 +25,9 @@ inline constexpr uint64_t kLevelMark = uint64_t{1} << 63;
                                              std::string_view what);
 [[nodiscard]] absl::Status CheckWriteHeader(const kv::v1::RequestHeader& header);
 [[nodiscard]] absl::Status CheckKey(std::string_view key);
-[[nodiscard]] absl::Status CheckValue(std::string_view value, uint32_t value_bytes_max);
+[[nodiscard]] absl::Status CheckValue(std::string_view value, const kv::v1::KeyspacePolicy& policy);
+// In a cache, a value must also fit its partition's share, or it would evict all keys and itself.
+[[nodiscard]] uint32_t ValueBytesMaxOf(const kv::v1::KeyspacePolicy& policy);
 [[nodiscard]] absl::Status CheckCondition(const kv::v1::Condition& condition);
 // This applies to touches too.
 [[nodiscard]] absl::Status CheckDeleteCondition(const kv::v1::Condition& condition);

@@ -14,6 +14,12 @@ kv::v1::RequestHeader Header() {
   return header;
 }
 
+kv::v1::KeyspacePolicy ValuesUpTo(uint32_t bytes) {
+  kv::v1::KeyspacePolicy policy;
+  policy.set_value_bytes_max(bytes);
+  return policy;
+}
+
 std::string FieldOf(const absl::Status& status) {
   const auto detail = DetailOf(status);
   if (!detail) {
@@ -28,12 +34,13 @@ TEST(ValidateTest, KeysAndValuesAtTheirBounds) {
   EXPECT_TRUE(CheckKey(std::string(4096, 'k')).ok());
   EXPECT_EQ(FieldOf(CheckKey("")), "key");
   EXPECT_EQ(FieldOf(CheckKey(std::string(4097, 'k'))), "key");
-  EXPECT_TRUE(CheckValue(std::string(10, 'v'), 10).ok());
-  EXPECT_EQ(FieldOf(CheckValue(std::string(11, 'v'), 10)), "value");
+  EXPECT_TRUE(CheckValue(std::string(10, 'v'), ValuesUpTo(10)).ok());
+  EXPECT_EQ(FieldOf(CheckValue(std::string(11, 'v'), ValuesUpTo(10))), "value");
 }
 
 TEST(ValidateTest, NoKeyspaceTakesMoreThanTheHardLimit) {
-  EXPECT_EQ(FieldOf(CheckValue(std::string((16u << 20) + 1, 'v'), UINT32_MAX)), "value");
+  EXPECT_EQ(FieldOf(CheckValue(std::string((16u << 20) + 1, 'v'), ValuesUpTo(UINT32_MAX))),
+            "value");
 }
 
 TEST(ValidateTest, HeaderFieldsAreNamed) {

@@ -56,6 +56,16 @@ class CacheTest(ClusterTest):
                            ("create x --evict lru --budget 1GiB --replication quorum", "undo evictions")):
             self.assertIn(why, self.kvctl(f"keyspace {words}", REFUSED).errors)
 
+    def test_a_value_that_could_not_stay_is_refused_and_evicts_nothing(self) -> None:
+        client = self.start("redis", "--evict lru --routing redis")
+        wait_until(lambda: client.call("SET", "small", "1") == "OK", PATIENCE_S, "the keyspace is served")
+        self.assertIn("exceeds maximum allowed size", str(client.call("SET", "large", "v" * BUDGET)))
+        self.assertEqual(client.call("SET", "large", "v" * (BUDGET * 8 // 10)), "OK")
+        self.assertEqual(client.call("EXISTS", "small", "large"), 2)
+        self.cluster.create_keyspace("pages", "--evict", "lru", "--budget", "16KiB", "--partitions", "16", replicas=1)
+        self.assertIn("raise --budget", self.kvctl(f"put pages large {VALUE}", REFUSED).errors)
+        self.kvctl(f"put pages large {VALUE[:900]}")
+
     def test_a_redis_cache_keeps_hot_keys_and_scripts(self) -> None:
         client = self.start("redis", "--evict lru --routing redis --scripts on", nodes=3)
         wait_until(lambda: client.call("SET", "hot", "1") == "OK", PATIENCE_S, "the keyspace is served")

@@ -287,6 +287,12 @@ class FaultTest(LibraryTest):
         for driver in drivers:
             expect(driver, "k", lock(driver.library))
 
+    def test_a_lock_is_refused_in_a_cache(self):
+        self.start_cluster(1)
+        self.nodes.create_keyspace("k", "--evict", "lru", "--budget", "1GiB")
+        for driver in self.start_drivers():
+            expect(driver, "k", lock(driver.library), {"outcome": "not-done", "reason": "INVALID_FIELD"})
+
     def test_a_slow_link_is_not_taken_for_a_dead_node(self):
         self.start_cluster(1)
         self.nodes.create_keyspace("k", "--durability", "buffered")

@@ -26,6 +26,7 @@ export interface RequestId {
 
 export interface KeyspaceInfo {
   isQuorum: boolean;
+  isCache: boolean;
   /** The owners that a read needs to see every acknowledged write, if its read quorum has too few. */
   freshQuorum: number | "each" | undefined;
   routesByTag: boolean;
@@ -180,7 +181,8 @@ export class Cluster {
     const needed = replicas + 1 - Math.min(...written);
     const isRegional = ["local", "each"].includes(words("QuorumSize").get(write_quorum) ?? "");
     const freshQuorum = isRegional ? "each" : needed > ownersIn(read_quorum, replicas) ? needed : undefined;
-    this.keyspaces.set(name, { isQuorum, freshQuorum, routesByTag, policyEpoch: policy_epoch });
+    const isCache = Boolean(policy.evict);
+    this.keyspaces.set(name, { isQuorum, isCache, freshQuorum, routesByTag, policyEpoch: policy_epoch });
   }
 
   close(): void {

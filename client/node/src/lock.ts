@@ -199,6 +199,11 @@ export class Waiter {
     call.needsKeyspace = true;
     if (cluster.keyspaces.get(name)?.isQuorum) cluster.keyspaces.delete(name); // it may have changed
     return call.run(async () => {
+      if (call.keyspaceInfo?.isCache) {
+        cluster.keyspaces.delete(name); // it may be replaced before the next try
+        const why = `${name} is a cache, which could evict the lock while it is held; use another keyspace`;
+        throw new NotDoneError(why, "INVALID_FIELD");
+      }
       if (call.keyspaceInfo && !call.keyspaceInfo.isQuorum) return call.keyspaceInfo.routesByTag;
       throw new NotDoneError(`locks need raft replication, and ${name} has quorum`, "NEEDS_RAFT");
     });

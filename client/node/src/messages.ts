@@ -83,7 +83,7 @@ export interface PipelineResponse {
 }
 export interface KeyspaceState {
   name: string;
-  policy: { replication: number; routing: number; replicas: number; read_quorum: number; write_quorum: number };
+  policy: Record<"replication" | "routing" | "replicas" | "read_quorum" | "write_quorum" | "evict", number>;
   policy_epoch: Long;
   change?: { from?: KeyspaceState["policy"] | null } | null;
 }

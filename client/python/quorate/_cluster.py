@@ -39,6 +39,7 @@ log.addHandler(logging.NullHandler())
 @dataclasses.dataclass(frozen=True)
 class KeyspaceInfo:
     is_quorum: bool
+    is_cache: bool
     routes_by_tag: bool
     policy_epoch: int
     fresh_read: dict[str, int]  # the header of a read that sees every acknowledged write
@@ -189,8 +190,9 @@ class Cluster:
 
     def remember(self, keyspace: Any) -> KeyspaceInfo:
         info = self.keyspaces[keyspace.name] = KeyspaceInfo(
-            keyspace.policy.replication == _REPLICATION_QUORUM, keyspace.policy.routing != _ROUTING_WHOLE,
-            keyspace.policy_epoch, _fresh_read(keyspace.policy, getattr(keyspace.change, "from")))
+            keyspace.policy.replication == _REPLICATION_QUORUM, bool(keyspace.policy.evict),
+            keyspace.policy.routing != _ROUTING_WHOLE, keyspace.policy_epoch,
+            _fresh_read(keyspace.policy, getattr(keyspace.change, "from")))
         return info
 
     def close(self) -> None:

@@ -105,6 +105,13 @@ void LockCall::OnKeyspace(const Result& found) {
         fmt::format("locks need replication = raft, and keyspace {} has quorum", spec_.keyspace))));
     return;
   }
+  if (of_key.cache) {
+    OnFailure(Refused<Result>(InvalidField(
+        "keyspace", fmt::format("{} is a cache, which could evict the lock while it is held; use "
+                                "another keyspace",
+                                spec_.keyspace))));
+    return;
+  }
   CheckQueue();
 }
 

@@ -33,6 +33,7 @@ KnownKeyspaces::Entry EntryFrom(const kv::v1::Keyspace& keyspace, uint64_t as_of
   entry.rule = RoutingRuleOf(keyspace.policy());
   entry.quorum = keyspace.policy().replication() == kv::v1::REPLICATION_QUORUM;
   entry.sloppy = keyspace.policy().on_partition() == kv::v1::ON_PARTITION_SLOPPY;
+  entry.cache = IsCache(keyspace.policy());
   if (kv::v1::ReadMode_IsValid(keyspace.policy().read())) {
     entry.read = static_cast<ReadMode>(keyspace.policy().read());
   }

@@ -42,6 +42,7 @@ class KnownKeyspaces {
     RoutingRule rule = RoutingRule::kTag;
     bool quorum = false;
     bool sloppy = false;
+    bool cache = false;
     ReadMode read = ReadMode::kDefault;
     uint64_t policy_epoch = 0;
     // Empty if the keyspace did not exist.

@@ -65,6 +65,7 @@ Router::Lookup Router::FindKey(const std::string& keyspace, std::string_view key
   route->read_nodes = partition.read_nodes;
   route->quorum = entry.quorum;
   route->sloppy = entry.sloppy;
+  route->cache = entry.cache;
   route->read = entry.read;
   route->leader_only = !entry.quorum;
   route->outdated = entry.IsOutdated(epoch_);

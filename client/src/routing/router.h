@@ -46,6 +46,8 @@ struct Route {
   bool quorum = false;
   // In a sloppy keyspace, any other node can serve the request once `nodes` are exhausted.
   bool sloppy = false;
+  // The keyspace may evict any key.
+  bool cache = false;
   // The keyspace's default.
   ReadMode read = ReadMode::kDefault;
   // The routing key's hash.
