@@ -7,6 +7,7 @@
 #include "common/status_macros.h"
 #include "fmt/format.h"
 #include "proto/error_detail.h"
+#include "proto/keyspace_settings.h"
 #include "server/admin/admin_change.h"
 #include "server/admin/admin_service.h"
 #include "server/cluster/state/cluster_state_copy.h"
@@ -22,6 +23,27 @@ namespace {
 
 using internal::v1::ClusterCommand;
 using internal::v1::ClusterState;
+
+// Without a policy_epoch, nothing shows that the caller has seen the present policy. So it must
+// name each setting that it changes. `policy` is what `asked` is completed to.
+absl::Status CheckNothingIsReset(const kv::v1::KeyspacePolicy& present,
+                                 const kv::v1::KeyspacePolicy& asked,
+                                 const kv::v1::KeyspacePolicy& policy) {
+  for (const KeyspaceSetting& setting : KeyspaceSettings()) {
+    if (setting.IsOptional() || setting.Get(asked) != 0) {
+      continue;
+    }
+    kv::v1::KeyspacePolicy kept = asked;
+    setting.Set(setting.Get(present), &kept);
+    // It may have to go with another setting, as a staleness bound does with read = bounded.
+    if (const auto other = CompletePolicy(kept); other.ok() && !SamePolicy(*other, policy)) {
+      return InvalidField(fmt::format("policy.{}", setting.name),
+                          "is left out, and would return to its default; give its value, or send "
+                          "the policy_epoch of the policy that you have read");
+    }
+  }
+  return absl::OkStatus();
+}
 
 // Returns nullopt if the keyspace already has the requested policy, or is changing to it.
 absl::StatusOr<std::optional<ClusterCommand>> PlanAlteration(
@@ -49,7 +71,11 @@ absl::StatusOr<std::optional<ClusterCommand>> PlanAlteration(
   *command.mutable_alter_keyspace()->mutable_policy() = policy;
   command.mutable_alter_keyspace()->set_policy_epoch(keyspace.policy_epoch());
   command.mutable_alter_keyspace()->set_waits_for_ttl(true);
-  return IfItChanges(state, command);
+  auto planned = IfItChanges(state, command);
+  if (planned.ok() && asked.policy_epoch() == 0) {
+    RETURN_IF_ERROR(CheckNothingIsReset(present, whole, policy));
+  }
+  return planned;
 }
 
 // Sets `before` to the policy, unless an earlier attempt has set it and changed the keyspace.

@@ -35,7 +35,7 @@ void NodeAdminService::Handle(const CallContext& call, const kv::v1::DropKeyspac
   const auto change = NewChange(call, request.dry_run());
   auto dropped = std::make_shared<kv::v1::Keyspace>();
   auto keep_ms = std::make_shared<uint64_t>(0);
-  change->plan = [name = request.name(), keep = request.keep(), dropped, keep_ms](
+  change->plan = [name = request.name(), dropped, keep_ms](
                      const ClusterView& view) -> absl::StatusOr<std::optional<ClusterCommand>> {
     ASSIGN_OR_RETURN(const auto keyspace, RequireKeyspace(view, name));
     *dropped = *keyspace;
@@ -43,7 +43,7 @@ void NodeAdminService::Handle(const CallContext& call, const kv::v1::DropKeyspac
     command.mutable_drop_keyspace()->set_name(name);
     // The id keeps a delayed drop from removing a newer keyspace of the same name.
     command.mutable_drop_keyspace()->set_keyspace_id(dropped->keyspace_id());
-    *keep_ms = keep ? view.state().settings().keep_dropped_ms() : 0;
+    *keep_ms = view.state().settings().keep_dropped_ms();
     command.mutable_drop_keyspace()->set_keep_ms(*keep_ms);
     return command;
   };

@@ -208,6 +208,31 @@ class PlainGrpcTest(OneNodeTest):
             answer = channel.unary_unary("/kv.v1.KeyValue/Get")(request.SerializeToString(), timeout=REQUEST_S)
         return kv.GetResponse.FromString(answer)
 
+    def administer(self, method, **fields):
+        request = getattr(messages("admin"), f"{method}Request")(**fields)
+        with grpc.insecure_channel(self.node.address, CHANNEL_OPTIONS) as channel:
+            channel.unary_unary(f"/kv.v1.Admin/{method}")(request.SerializeToString(), timeout=REQUEST_S)
+
+    def test_a_drop_with_only_a_name_can_be_undone(self):
+        self.keyspace("dropped")
+        self.assert_code(DONE, self.nodes.kvctl_again("put", "dropped", "k", "v"))
+        self.administer("DropKeyspace", name="dropped")
+        self.assert_code(DONE, self.nodes.kvctl_again("keyspace", "undrop", "dropped"))
+        self.assertEqual(self.nodes.kvctl_again("get", "dropped", "k").json()["value"], "v")
+
+    def test_an_alteration_without_an_epoch_resets_no_setting(self):
+        self.keyspace("carts", "--replication", "quorum", "--atomic")
+        self.keyspace("pages", "--read", "bounded", "--staleness-bound", "1s")
+        policy = {"replicas": 1, "partitions": 1, "value_bytes_max": 1000}
+        for name, more, field in (("carts", {"replication": "REPLICATION_QUORUM"}, "atomic"),
+                                  ("pages", {"read": "READ_MODE_BOUNDED"}, "staleness_bound_ms")):
+            with self.assertRaises(grpc.RpcError) as refused:
+                self.administer("AlterKeyspace", name=name, policy=policy | more)
+            self.assertEqual(detail_of(refused.exception).field, f"policy.{field}")
+        self.administer("AlterKeyspace", name="pages", policy=policy | {"read": "READ_MODE_ANY"})
+        self.administer("AlterKeyspace", name="carts", policy=policy | {"replication": "REPLICATION_QUORUM"},
+                        policy_epoch=1)
+
     def test_an_absent_key_is_told_to_a_session_that_has_seen_many_partitions(self):
         token = self.get("orders", b"k", session_token={}).header.session_token
         own, = token.entries

@@ -85,8 +85,9 @@ class Client {
   [[nodiscard]] CreateKeyspaceResult CreateKeyspace(const std::string& name, const Policy& policy,
                                                     const AdminOptions& options = {});
   // Starts an online policy change. `policy` is the complete new policy, and `policy_epoch` is the
-  // epoch of the policy that it was derived from (0 skips that check). Returns once the change is
-  // recorded. KeyspaceInfo::change is unset again when the change is complete.
+  // epoch of the policy that it was derived from (with 0, it must name each setting that changes).
+  // Returns once the change is recorded. KeyspaceInfo::change is unset again when the change is
+  // complete.
   [[nodiscard]] AlterKeyspaceResult AlterKeyspace(const std::string& name, const Policy& policy,
                                                   uint64_t policy_epoch,
                                                   const AdminOptions& options = {});
@@ -94,7 +95,8 @@ class Client {
   // changes take effect.
   [[nodiscard]] AlterKeyspaceResult AlterKnobs(std::string_view name, const PolicyKnobs& knobs,
                                                const AdminOptions& options = {});
-  // Drops a keyspace and all its data. Never repeated after an unknown outcome.
+  // Drops a keyspace. `kvctl keyspace undrop` brings it back for as long as the cluster keeps
+  // dropped keyspaces. Never repeated after an unknown outcome.
   [[nodiscard]] DropKeyspaceResult DropKeyspace(const std::string& name,
                                                 const AdminOptions& options = {});
 

@@ -176,7 +176,7 @@ struct ClusterSettings {
   std::optional<bool> balance{};
   // The silence after which a node's replicas are rebuilt on other nodes; zero means never.
   std::optional<std::chrono::milliseconds> replace_after{};
-  // How long `kvctl keyspace drop` keeps a keyspace. Client::DropKeyspace erases it at once.
+  // How long a dropped keyspace is kept.
   std::optional<std::chrono::milliseconds> keep_dropped{};
 };
 

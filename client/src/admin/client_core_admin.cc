@@ -101,6 +101,7 @@ void ClientCore::DropKeyspace(const std::string& name, const AdminOptions& optio
                               Handler<DropKeyspaceResult> handler) {
   kv::v1::DropKeyspaceRequest request;
   request.set_name(name);
+  request.set_keep(true);
   CallAdmin(/*address=*/"", std::move(request), options, std::move(handler),
             [parts = parts_, name, asked_at = parts_->router->epoch(), dry_run = options.dry_run](
                 kv::v1::DropKeyspaceResponse response, DropKeyspaceResult& result) {

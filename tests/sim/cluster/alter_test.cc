@@ -161,6 +161,7 @@ TEST_F(AlterTest, ItCanBeTurnedBackAndIsRefusedWhenOthersWereQuicker) {
   EXPECT_NE(refused.status.message().find("being altered"), std::string::npos) << refused.status;
   EXPECT_FALSE(Alter(before).ok());
   policy_ = was;
+  policy_.write_quorum = client::QuorumSize::kQuorum;
   const auto back = Alter();
   ASSERT_TRUE(back.ok()) << back.status;
   EXPECT_FALSE(back.keyspace.change.has_value());
@@ -222,7 +223,8 @@ TEST_F(AlterSloppyTest, leaving_sloppy_waits_for_hints) {
       network_.CutBothWays(SimCluster::AddressOf(keeper), SimCluster::AddressOf(machine));
     }
   }
-  policy_ = PolicyOf(client::Replication::kQuorum, 1);
+  policy_.on_partition = client::OnPartition::kStrict;
+  policy_.write_quorum = client::QuorumSize::kQuorum;
   ASSERT_TRUE(Alter().ok());
   scheduler_.RunFor(seconds(20));
   ASSERT_EQ(MetaLeader(), leader) << "the keeper could tell it nothing";

@@ -63,7 +63,6 @@ class BackupTest : public TransactingNodes {
     ASSERT_TRUE(link_.Call(settings).ok());
     kv::v1::DropKeyspaceRequest drop;
     drop.set_name(name);
-    drop.set_keep(true);
     ASSERT_TRUE(link_.Call(drop).ok());
     scheduler_.RunFor(kSecond);
   }

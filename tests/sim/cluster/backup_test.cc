@@ -426,7 +426,7 @@ TEST_F(BackupTest, AReusedNameAllowsACloneButNoUndrop) {
   DropAndKeep("b");
   const std::string kept = Hidden().at(0);
   Create("b", {.replicas = 1, .partitions = 1});
-  Drop("b");
+  DropAndKeep("b", Duration::zero());
   EXPECT_THAT(std::string(Undrop("b").message()), HasSubstr("keyspace clone " + kept));
   ASSERT_TRUE(kvctl::Clone(&link_, kept, "b", {}, /*job_id=*/1).ok());
   EXPECT_EQ(Read("b", "k").value, "0");

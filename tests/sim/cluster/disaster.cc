@@ -121,15 +121,15 @@ class Disaster {
   absl::Status DropAndKeep(kvctl::ClusterLink& link, const std::string& name) {
     kv::v1::DropKeyspaceRequest request;
     request.set_name(name);
-    request.set_keep(true);
     return link.Call(request).status();
   }
 
   absl::Status DropAndErase(kvctl::ClusterLink& link, const std::string& name) {
     marked_.erase(name);
-    kv::v1::DropKeyspaceRequest request;
+    absl::Status decided = DecideForAnother(link, name);
+    decided.Update(DropAndKeep(link, name));
+    kv::v1::PurgeKeyspaceRequest request;
     request.set_name(name);
-    const absl::Status decided = DecideForAnother(link, name);
     // Nobody waits for it.
     kvctl::CallGroup(&link).Start(request,
                                   [](const auto& /*response*/) { return absl::OkStatus(); });

@@ -124,7 +124,6 @@ TEST_F(FeaturesMeetTest, ADryRunOfTheRecoveryNamesAKeptKeyspaceWithAnIdleLeader)
   settings.mutable_settings()->set_keep_dropped_ms(3'600'000);
   kv::v1::DropKeyspaceRequest drop;
   drop.set_name(kExpiring);
-  drop.set_keep(true);
   ASSERT_TRUE(Send(settings).ok() && Send(drop).ok());
   scheduler_.RunFor(20 * kSecond);
   CrashAll(CrashKind::kPowerLoss, /*but=*/MachineLeading(group));

@@ -67,6 +67,7 @@ TEST_F(ReadReplicasTest, NothingButAPolicyChangeWaitsForASilentOne) {
   kv::v1::AlterKeyspaceRequest alter;
   alter.set_name(kPlaced);
   alter.mutable_policy()->set_partitions(1);
+  alter.mutable_policy()->set_read(kv::v1::READ_MODE_LINEARIZABLE);
   ASSERT_EQ(link_.Call(alter).status(), absl::OkStatus());
   EXPECT_FALSE(Eventually([&] { return !Current().has_change(); }, 20 * kSecond));
   Heal();
@@ -81,6 +82,7 @@ TEST_F(ReadReplicasTest, OneThatIsDroppedWhileCutOffStillHoldsUpFresherReads) {
   kv::v1::AlterKeyspaceRequest alter;
   alter.set_name(kPlaced);
   alter.mutable_policy()->set_partitions(1);
+  alter.mutable_policy()->set_read(kv::v1::READ_MODE_LINEARIZABLE);
   ASSERT_EQ(link_.Call(alter).status(), absl::OkStatus());
   EXPECT_FALSE(Eventually([&] { return !Current().has_change(); }, 20 * kSecond));
   Heal();

@@ -54,8 +54,7 @@ const std::vector<KeyspacesWorkload::Command>& KeyspacesWorkload::Commands() {
                                                 {"cancel", 1, &Self::Cancel},
                                                 {"drop", 1, &Self::Drop},
                                                 {"undrop", 3, &Self::Undrop},
-                                                {"purge", 1, &Self::Purge},
-                                                {"erase", 1, &Self::Erase},
+                                                {"purge", 2, &Self::Purge},
                                                 {"backup", 1, &Self::BackUp},
                                                 {"backup-all", 1, &Self::BackUpAll},
                                                 {"restore", 2, &Self::Restore},
@@ -254,10 +253,8 @@ absl::Status KeyspacesWorkload::Cancel(kvctl::ClusterLink& link, Shop* shop) {
 }
 
 absl::Status KeyspacesWorkload::Drop(kvctl::ClusterLink& link, Shop* shop) {
-  auto request = Naming<kv::v1::DropKeyspaceRequest>(shop->name);
-  request.set_keep(true);
   shop->may_be_dropped = true;
-  const absl::Status dropped = link.Call(request).status();
+  const absl::Status dropped = link.Call(Naming<kv::v1::DropKeyspaceRequest>(shop->name)).status();
   // An operator who has dropped all that there is needs a new shop too.
   const std::vector<Shop*> open = OpenShops();
   if (std::ranges::all_of(open, &Shop::may_be_dropped)) {
@@ -279,13 +276,6 @@ absl::Status KeyspacesWorkload::Purge(kvctl::ClusterLink& link, Shop* shop) {
   const absl::Status purged = link.Call(Naming<kv::v1::PurgeKeyspaceRequest>(shop->name)).status();
   shop->is_gone = is_dropped && purged.ok();
   return purged;
-}
-
-absl::Status KeyspacesWorkload::Erase(kvctl::ClusterLink& link, Shop* shop) {
-  shop->may_be_gone = shop->may_be_dropped = true;
-  const absl::Status dropped = link.Call(Naming<kv::v1::DropKeyspaceRequest>(shop->name)).status();
-  shop->is_gone = dropped.ok();
-  return dropped;
 }
 
 absl::Status KeyspacesWorkload::BackUp(kvctl::ClusterLink& link, Shop* shop) {

@@ -4,8 +4,8 @@
 //   put N, get N    a new key; one that was acknowledged a while ago
 //   pay N           a transaction that puts an order there and counts its payment in the ledger
 //   retry N         the N-th payment once more, with its request id
-//   alter N, switch N, repartition N, cancel N, drop N, undrop N, purge N, erase N (a drop that
-//   keeps nothing), backup N, backup-all N, restore N, clone N      the operator's, client 1
+//   alter N, switch N, repartition N, cancel N, drop N, undrop N, purge N, backup N, backup-all N,
+//   restore N, clone N      the operator's, client 1
 //   list N, sweep N the operator's too: the library's blocking calls on many keys
 //
 // Each run draws some of the operator's commands. A shop must keep each acknowledged key until it
@@ -89,7 +89,6 @@ class KeyspacesWorkload final : public Workload {
   absl::Status Drop(kvctl::ClusterLink& link, Shop* shop);
   absl::Status Undrop(kvctl::ClusterLink& link, Shop* shop);
   absl::Status Purge(kvctl::ClusterLink& link, Shop* shop);
-  absl::Status Erase(kvctl::ClusterLink& link, Shop* shop);
   absl::Status BackUp(kvctl::ClusterLink& link, Shop* shop);
   absl::Status BackUpAll(kvctl::ClusterLink& link, Shop* shop);
   absl::Status Restore(kvctl::ClusterLink& link, Shop* shop);

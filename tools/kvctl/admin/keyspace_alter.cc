@@ -170,11 +170,12 @@ absl::Status AwaitPolicy(Context& context, client::Client* client, client::Keysp
   return WaitUntilEnded(context, known(), [&] {
     auto polled =
         client->AlterKeyspace(keyspace->name, to, 0, context.admin_options(/*dry_run=*/true));
+    // The policy that the keyspace has, or is changing to, is never invalid.
+    if (polled.changed || polled.reason == client::Reason::kInvalidArgument) {
+      return WaitState::Ended(CommandError(kExitRefused, "CANCELLED", kReplacedChange));
+    }
     if (!polled.ok()) {
       return WaitState::Unseen(polled);
-    }
-    if (polled.changed) {
-      return WaitState::Ended(CommandError(kExitRefused, "CANCELLED", kReplacedChange));
     }
     *keyspace = std::move(polled.keyspace);
     return known();
