@@ -71,13 +71,12 @@ class DiskRoomTest : public testing::Test, protected SizedEnvs, protected WholeN
     Found("rooms", 16);
   }
 
-  NodeId IdOf(uint32_t machine) { return cluster_.node(machine)->identity().node_id; }
   int HeldBy(uint32_t machine, const std::string& keyspace = "rooms") {
     const auto view = cluster_.node(1)->cluster_view();
     const auto& partitions = view->keyspace(keyspace)->partitions();
     return static_cast<int>(std::count_if(
         partitions.begin(), partitions.end(),
-        [&](const auto& at) { return ReplicaOn(IdOf(machine), at.replicas()) != nullptr; }));
+        [&](const auto& at) { return ReplicaOn(NodeIdOf(machine), at.replicas()) != nullptr; }));
   }
   int HeldUp() {
     double sum = 0;
@@ -96,7 +95,7 @@ TEST_F(DiskRoomTest, WhatMovesFillsNoDiskAndGoesOnOnceThereIsRoom) {
   volumes[3]->LeaveRoom(kPartitionBytes * 3 / 2);
   scheduler_.RunFor(std::chrono::seconds(2));
   const auto drained = Await<client::DrainNodeResult>(
-      [&](auto done) { client_.core().DrainNode(IdOf(4).value(), false, {}, done); });
+      [&](auto done) { client_.core().DrainNode(IdOf(4), false, {}, done); });
   ASSERT_TRUE(drained.ok()) << drained.status;
   int64_t least_room = volumes[3]->Room();
   for (int tenths = 0; tenths < 300; ++tenths) {

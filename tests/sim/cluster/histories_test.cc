@@ -47,14 +47,6 @@ class Histories : protected WholeNodes {
   const internal::v1::ClusterState& StateOn(uint32_t machine) {
     return cluster_.node(machine)->cluster_view()->state();
   }
-  uint64_t IdOf(uint32_t machine) { return cluster_.node(machine)->identity().node_id.value(); }
-  client::RecoverClusterResult RecoverAt(uint32_t machine, uint64_t line = 0) {
-    return Await<client::RecoverClusterResult>([&](auto done) {
-      client_.core().RecoverCluster(SimCluster::AddressOf(machine),
-                                    {.node_id = IdOf(machine), .line = line, .accept_loss = true},
-                                    {.timeout = seconds(10)}, done);
-    });
-  }
   std::string NotReady(uint32_t machine) {
     std::string text;
     for (const auto& cause : cluster_.node(machine)->readiness().causes) {
@@ -192,19 +184,6 @@ class LostMetaGroupTest : public testing::TestWithParam<uint64_t>, protected His
         seconds(30));
   }
   void KillAllButSurvivor() { CrashAll(CrashKind::kPowerLoss, /*but=*/survivor_); }
-  void RecoverPartitions() {
-    for (const client::ReplicaStatus& replica : ReplicasOn(survivor_, "old")) {
-      const auto recovered = Await<client::RecoverPartitionResult>([&](auto done) {
-        client_.core().RecoverPartition({.keyspace = "old",
-                                         .partition = replica.partition,
-                                         .from_node = IdOf(survivor_),
-                                         .incarnation = replica.incarnation,
-                                         .accept_loss = true},
-                                        {.timeout = seconds(20)}, done);
-      });
-      ASSERT_TRUE(recovered.ok()) << recovered.status;
-    }
-  }
 
   // The leader, and each follower.
   const uint32_t survivor_ = static_cast<uint32_t>(GetParam());
@@ -228,7 +207,7 @@ TEST_P(LostMetaGroupTest, GoesOnFromOneNodeAndGrowsOnNewOnes) {
   EXPECT_THAT(recovered.missing_nodes, testing::UnorderedElementsAreArray(lost));
   const auto again = RecoverAt(survivor_);
   EXPECT_TRUE(again.ok() && !again.changed && again.line == 1) << again.status;
-  RecoverPartitions();
+  RecoverPartitionsAt(survivor_, "old");
   ExpectKeys("old", kHistoryKeys, "o");
   for (const uint64_t node : lost) {
     const auto removed = Await<client::DrainNodeResult>(

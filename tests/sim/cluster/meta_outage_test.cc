@@ -33,12 +33,11 @@ class MetaOutageTest : public testing::TestWithParam<uint64_t>, protected WholeN
   std::shared_ptr<const ClusterView> ViewOf(uint32_t machine) {
     return cluster_.node(machine)->cluster_view();
   }
-  NodeId IdOf(uint32_t machine) { return cluster_.node(machine)->identity().node_id; }
   template <class Replicas>
   bool Holds(const Replicas& replicas, uint32_t machine) {
-    return std::any_of(replicas.begin(), replicas.end(), [id = IdOf(machine)](const auto& each) {
-      return NodeId(each.node_id()) == id;
-    });
+    return std::any_of(
+        replicas.begin(), replicas.end(),
+        [id = NodeIdOf(machine)](const auto& each) { return NodeId(each.node_id()) == id; });
   }
   bool MetaGroupHasGrown() {
     for (uint32_t machine = 1; machine <= cluster_.size(); ++machine) {
@@ -58,7 +57,7 @@ class MetaOutageTest : public testing::TestWithParam<uint64_t>, protected WholeN
     }
     ASSERT_EQ(victims_.size(), 3u);
     for (uint32_t& machine : victims_) {
-      if (cluster_.node(machine)->replica_host()->LeaderOf(kMetaGroup) == IdOf(machine)) {
+      if (cluster_.node(machine)->replica_host()->LeaderOf(kMetaGroup) == NodeIdOf(machine)) {
         std::swap(machine, victims_.front());
       }
     }

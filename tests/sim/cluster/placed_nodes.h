@@ -137,11 +137,6 @@ class PlacedNodes : public testing::Test, protected RegionalNodes {
                [&](auto done) { client_.core().DrainNode(node, /*undo=*/false, {}, done); })
         .status;
   }
-  absl::Status Remove(uint64_t node) {
-    return Await<client::DrainNodeResult>(
-               [&](auto done) { client_.core().RemoveNode(node, {}, done); })
-        .status;
-  }
   kvctl::Recovery RecoverAll() {
     kvctl::NodeStatuses nodes;
     EXPECT_EQ(kvctl::AskForHealth(link_, &nodes).status, absl::OkStatus());

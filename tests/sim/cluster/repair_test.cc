@@ -21,7 +21,6 @@ class RepairTest : public testing::Test, protected WholeNodes {
  protected:
   RepairTest() : WholeNodes(17, 4) { Found("first", 1); }
 
-  NodeId IdOf(uint32_t machine) { return cluster_.node(machine)->identity().node_id; }
   uint64_t SumOn(uint32_t machine) {
     const auto replicas = ReplicasOn(machine, kRepaired);
     return replicas.size() == 1 ? replicas[0].checksum : 0;
@@ -73,10 +72,8 @@ TEST_F(RepairTest, OwnersBecomeEqualWhileAMoveIsOpen) {
     ReplicasOn(machine, kRepaired).empty() ? void(other = machine) : owners.push_back(machine);
   }
   ASSERT_EQ(owners.size(), 3u);
-  client::PartitionMove move{.keyspace = kRepaired,
-                             .partition = 0,
-                             .from_node = IdOf(owners[2]).value(),
-                             .to_node = IdOf(other).value()};
+  client::PartitionMove move{
+      .keyspace = kRepaired, .partition = 0, .from_node = IdOf(owners[2]), .to_node = IdOf(other)};
   cluster_.Crash(owners[1], CrashKind::kPowerLoss);
   WriteKeys(kRepaired, 10, "v");
   const auto moved = Await<client::MovePartitionResult>(

@@ -73,7 +73,6 @@ class SamplingTest : public testing::Test, protected WholeNodes {
     scheduler_.RunFor(seconds(2));
   }
   const kv::v1::Keyspace& Stored() { return *cluster_.node(1)->cluster_view()->keyspace(kSampled); }
-  uint64_t IdOf(uint32_t machine) { return cluster_.node(machine)->identity().node_id.value(); }
 
   // These two go straight to a node, over no link.
   void PutAt(uint32_t machine, const std::string& key, absl::AnyInvocable<void(bool)> done) {

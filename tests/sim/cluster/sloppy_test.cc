@@ -42,12 +42,11 @@ class SloppyTest : public testing::Test, protected WholeNodes {
     EXPECT_EQ(owners_.size(), 3u);
   }
 
-  NodeId IdOf(uint32_t machine) { return cluster_.node(machine)->identity().node_id; }
   bool Owns(uint32_t machine) {
     const auto replicas = cluster_.node(machine)->cluster_view()->keyspace(kSloppy)->partitions(0);
     return std::any_of(
         replicas.replicas().begin(), replicas.replicas().end(),
-        [id = IdOf(machine)](const auto& replica) { return NodeId(replica.node_id()) == id; });
+        [id = NodeIdOf(machine)](const auto& replica) { return NodeId(replica.node_id()) == id; });
   }
   client::WriteResult Put(const std::string& value) {
     auto written = Write(kSloppy, "k", value);
@@ -86,7 +85,8 @@ TEST_F(SloppyTest, sloppy_receipt_says_so) {
   EXPECT_EQ(sloppy.owners.size() + sloppy.stand_ins.size(), 2u) << "W";
   ASSERT_GE(sloppy.stand_ins.size(), 1u);
   for (const uint64_t node : sloppy.stand_ins) {
-    EXPECT_TRUE(NodeId(node) == IdOf(others_[0]) || NodeId(node) == IdOf(others_[1])) << node;
+    EXPECT_TRUE(NodeId(node) == NodeIdOf(others_[0]) || NodeId(node) == NodeIdOf(others_[1]))
+        << node;
   }
   EXPECT_FALSE(sloppy.linearizable);
   EXPECT_FALSE(sloppy.age_max_ms.has_value());
@@ -200,6 +200,7 @@ TEST_F(SloppyTest, LeavingItWaitsForWhatIsKeptForOthers) {
   client::Policy strict;
   strict.replication = client::Replication::kQuorum;
   strict.partitions = 1;
+  strict.on_partition = client::OnPartition::kStrict;
   const auto altered = Await<client::AlterKeyspaceResult>(
       [&](auto done) { client_.core().AlterKeyspace(kSloppy, strict, 0, {}, done); });
   ASSERT_TRUE(altered.ok()) << altered.status;
@@ -234,14 +235,12 @@ TEST_F(SloppyTest, hint_older_than_data_loses) {
 }
 
 TEST_F(SloppyTest, hint_for_removed_node_goes_to_current_owners) {
-  const NodeId lost = IdOf(owners_[0]);
+  const NodeId lost = NodeIdOf(owners_[0]);
   Crash(owners_[0]);
   Crash(owners_[1]);
   Put("v1");
   scheduler_.RunFor(seconds(10));  // until it is taken for dead
-  const auto removed = Await<client::DrainNodeResult>(
-      [&](auto done) { client_.core().RemoveNode(lost.value(), {}, done); });
-  ASSERT_TRUE(removed.ok()) << removed.status;
+  ASSERT_EQ(Remove(lost.value()), absl::OkStatus());
   Start(owners_[1]);
   ASSERT_TRUE(AwaitBrought());
   const auto is_replaced = [&] {

@@ -67,7 +67,6 @@ class TransactingNodes : public ::testing::Test, protected WholeNodes {
     Until([&] { return LeaderOf(name) == machine; });
     scheduler_.RunFor(3 * kSecond);  // the old replica leaves
   }
-  uint64_t IdOf(uint32_t machine) { return cluster_.node(machine)->identity().node_id.value(); }
   static Step Add(const std::string& keyspace, const std::string& key = "k", int64_t delta = 1) {
     return {keyspace, {.kind = Kind::kIncrement, .key = key, .delta = delta}};
   }

@@ -54,11 +54,6 @@ class UpgradeTest : public testing::TestWithParam<uint64_t>, protected WholeNode
     return Await<client::CreateKeyspaceResult>(
         [&](auto done) { client_.core().CreateKeyspace(name, policy, {}, done); });
   }
-  absl::Status Remove(uint64_t node) {
-    return Await<client::DrainNodeResult>(
-               [&](auto done) { client_.core().RemoveNode(node, {}, done); })
-        .status;
-  }
   void WriteAll(const std::string& value) {
     WriteKeys(kWithLeaders, kKeysEach, value);
     WriteKeys(kWithOwners, kKeysEach, value);
@@ -125,27 +120,13 @@ TEST_P(UpgradeTest, RemovingALostNodeEndsTheWait) {
 }
 
 TEST_P(UpgradeTest, OneSurvivorOfTheFullStopRecoversItsData) {
-  const auto id_of = [this](uint32_t machine) {
-    return cluster_.node(machine)->identity().node_id.value();
-  };
-  const std::vector<uint64_t> lost = {id_of(2), id_of(3)};
+  const std::vector<uint64_t> lost = {IdOf(2), IdOf(3)};
   scheduler_.RunFor(seconds(2));  // so that the survivor has every write
   CrashAll(CrashKind::kProcess);
   Restart(1);
   scheduler_.RunFor(seconds(10));
-  kv::v1::RecoverClusterRequest cluster;
-  cluster.set_node_id(id_of(1));
-  cluster.set_accept_loss(true);
-  ASSERT_EQ(Send(cluster, 1).status, absl::OkStatus());
-  for (const client::ReplicaStatus& replica : ReplicasOn(1, kWithLeaders)) {
-    kv::v1::RecoverPartitionRequest partition;
-    partition.set_keyspace(kWithLeaders);
-    partition.set_partition(replica.partition);
-    partition.set_from_node(id_of(1));
-    partition.set_incarnation(replica.incarnation);
-    partition.set_accept_loss(true);
-    ASSERT_EQ(Send(partition).status, absl::OkStatus());
-  }
+  ASSERT_EQ(RecoverAt(1).status, absl::OkStatus());
+  RecoverPartitionsAt(1, kWithLeaders);
   for (const uint64_t node : lost) {
     EXPECT_THAT(cluster_.node(1)->readiness().Reason(), HasSubstr("serves nothing"));
     ASSERT_EQ(Remove(node), absl::OkStatus());

@@ -116,9 +116,37 @@ class WholeNodes {
     ASSERT_TRUE(Send(request).ok());
   }
 
+  NodeId NodeIdOf(uint32_t machine) { return cluster_.node(machine)->identity().node_id; }
+  uint64_t IdOf(uint32_t machine) { return NodeIdOf(machine).value(); }
+  absl::Status Remove(uint64_t node) {
+    return Await<client::DrainNodeResult>(
+               [&](auto done) { client_.core().RemoveNode(node, {}, done); })
+        .status;
+  }
+  client::RecoverClusterResult RecoverAt(uint32_t machine, uint64_t line = 0) {
+    return Await<client::RecoverClusterResult>([&](auto done) {
+      client_.core().RecoverCluster(SimCluster::AddressOf(machine),
+                                    {.node_id = IdOf(machine), .line = line, .accept_loss = true},
+                                    {.timeout = std::chrono::seconds(10)}, done);
+    });
+  }
+  void RecoverPartitionsAt(uint32_t machine, const std::string& keyspace) {
+    for (const client::ReplicaStatus& replica : ReplicasOn(machine, keyspace)) {
+      const auto recovered = Await<client::RecoverPartitionResult>([&](auto done) {
+        client_.core().RecoverPartition({.keyspace = keyspace,
+                                         .partition = replica.partition,
+                                         .from_node = IdOf(machine),
+                                         .incarnation = replica.incarnation,
+                                         .accept_loss = true},
+                                        {.timeout = kTimeout}, done);
+      });
+      ASSERT_TRUE(recovered.ok()) << recovered.status;
+    }
+  }
+
   // How many groups the machine's node leads, as it knows itself.
   int LedBy(uint32_t machine) {
-    const NodeId id = cluster_.node(machine)->identity().node_id;
+    const NodeId id = NodeIdOf(machine);
     int led = 0;
     for (const auto& [group, leader] : cluster_.node(machine)->replica_host()->Leaders()) {
       led += leader == id ? 1 : 0;
