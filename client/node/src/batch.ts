@@ -134,7 +134,7 @@ export class IndependentBatch {
   #failed(item: Item, failure: Failure, repeat: Repeat): Result {
     const error = this.call.errorFor(failure, item.mayBeApplied, this.#idOf(item), repeat);
     if (!failure.is("CONDITION_FALSE", "NOT_A_NUMBER", "NUMBER_OVERFLOW")) this.#blocked.add(item.name);
-    return { ...emptyResult(item.operation), error };
+    return Object.assign(emptyResult(item.operation), { error });
   }
 
   #idOf(item: Item): RequestId | undefined {

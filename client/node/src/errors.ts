@@ -23,7 +23,7 @@ export class NotDoneError extends QuorateError {
 export class ConditionFalseError extends NotDoneError {
   /** Null if the key is absent. */
   currentVersion: string | null = null;
-  /** Also null above 2048 bytes, and after a retry. */
+  /** Also null above 2048 bytes, and after a retry. Reading it throws a TypeError if it is not UTF-8. */
   currentValue: string | null = null;
   /** The same as bytes, for a value that is not UTF-8. */
   currentValueBuffer: Buffer | null = null;

@@ -3,6 +3,7 @@ import { status as Code, type StatusObject } from "@grpc/grpc-js";
 import { ConditionFalseError, NotDoneError } from "./errors";
 import { type Bytes, decode, type ErrorDetail, type Status, toBuffer, words } from "./messages";
 import { versionOf } from "./results";
+import { setText } from "./text";
 
 export { Code };
 
@@ -120,7 +121,7 @@ export class Failure {
     if (error instanceof ConditionFalseError) {
       error.currentVersion = versionOf(detail.current_version);
       error.currentValueBuffer = Object.hasOwn(detail, "current_value") ? toBuffer(detail.current_value) : null;
-      error.currentValue = error.currentValueBuffer?.toString() ?? null;
+      if (error.currentValueBuffer) setText(error, "currentValue", error.currentValueBuffer);
     }
     return error;
   }

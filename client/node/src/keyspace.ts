@@ -127,7 +127,7 @@ export class Keyspace {
     return new Keyspace(this.#cluster, this.name, { ...kept, ...definedIn(options), timeoutMs });
   }
 
-  /** Returns the value as UTF-8, or null if the key is absent. */
+  /** Returns the value as text, or null if the key is absent. A value that is not UTF-8 is a TypeError. */
   async get(key: Data, options?: CallOptions): Promise<string | null> {
     return this.#get(key, options, (result) => result.value);
   }
@@ -138,7 +138,7 @@ export class Keyspace {
 
   /** Returns null if the key is absent. A value that is not JSON is a SyntaxError. */
   async getJson<T = unknown>(key: Data, options?: CallOptions): Promise<T | null> {
-    return fromJson(key, await this.get(key, options));
+    return fromJson(key, await this.getBuffer(key, options));
   }
 
   /** Like `get`, but returns the value with its version, ttl, siblings, context and receipt. */

@@ -1,6 +1,7 @@
 import { inspect } from "node:util";
 import { type CallOptions, checkSignal } from "./abort";
 import { type Fields, toLong } from "./messages";
+import { textOf } from "./text";
 
 /** Text is stored as UTF-8, and a number in decimal. */
 export type Data = string | Uint8Array | number | bigint;
@@ -82,8 +83,9 @@ export function toJson(value: unknown): string {
   throw new TypeError(`value cannot be written as JSON: it is ${inspect(value)}`);
 }
 
-export function fromJson<T>(key: Data, text: string | null): T | null {
+export function fromJson<T>(key: Data, value: Buffer | null): T | null {
   try {
+    const text = textOf(toBytes("key", key), value);
     return text === null ? null : JSON.parse(text);
   } catch (cause) {
     throw new SyntaxError(`the value of the key ${inspect(key)} is not JSON`, { cause });
@@ -98,6 +100,9 @@ export function checkOperation(operation: Operation): Operation {
 
 /** Returns a copy, since a retry must send the same bytes. */
 export function toBytes(what: string, data: Data): Buffer {
+  if (typeof data === "string" && !data.isWellFormed()) {
+    throw new TypeError(`${what} has half of a surrogate pair, which UTF-8 cannot hold; toWellFormed() replaces it`);
+  }
   if (typeof data === "string" || data instanceof Uint8Array) return Buffer.from(data);
   if (typeof data === "bigint" || Number.isFinite(data)) return Buffer.from(String(data));
   throw new TypeError(`${what} must be a string, a Buffer or a number, not ${inspect(data)}`);

@@ -1,4 +1,5 @@
 // What a call returns. A version is 32 hexadecimal digits; of one key, a later version compares higher.
+// Reading `key`, `value` or `siblings` throws a TypeError if their bytes are not UTF-8. The buffers always have those.
 import type { QuorateError } from "./errors";
 import {
   type Answer,
@@ -15,6 +16,7 @@ import {
   words,
 } from "./messages";
 import type { Operation } from "./op";
+import { setText } from "./text";
 
 /** How a request was served. proto/kv/v1/receipt.proto explains the fields. */
 export interface Receipt {
@@ -36,6 +38,7 @@ export interface Receipt {
 /** The result of one operation. */
 export interface Result {
   key: string;
+  keyBuffer: Buffer;
   /** Null if the key is absent. */
   version: string | null;
   /** That of a get, as UTF-8; null if the key is absent. */
@@ -105,8 +108,9 @@ export function receiptOf(receipt: ConsistencyReceipt | null | undefined): Recei
 
 /** The result of an operation that found no key, or failed. */
 export function emptyResult(operation: Operation, receipt?: ConsistencyReceipt | null): Result {
-  return {
-    key: operation.key.toString(),
+  const result: Result = {
+    key: "",
+    keyBuffer: operation.key,
     version: null,
     value: null,
     valueBuffer: null,
@@ -118,6 +122,8 @@ export function emptyResult(operation: Operation, receipt?: ConsistencyReceipt |
     context: toBuffer([]),
     receipt: receiptOf(receipt),
   };
+  setText(result, "key", operation.key, operation.key);
+  return result;
 }
 
 /** A BatchResult is its own header. */
@@ -126,11 +132,11 @@ export function resultOf(operation: Operation, answer: Answer, header: ResponseH
   result.version = versionOf(header.version);
   if (operation.kind === "get") {
     result.valueBuffer = toBuffer(answer.value);
-    result.value = result.valueBuffer.toString();
+    setText(result, "value", result.valueBuffer, operation.key);
     result.existed = true;
     result.ttlMs = toNumber(answer.ttl_ms) || null;
     result.siblingBuffers = answer.siblings.map(toBuffer);
-    result.siblings = result.siblingBuffers.map(String);
+    setText(result, "siblings", result.siblingBuffers, operation.key);
     result.context = toBuffer(answer.context);
   } else if (operation.kind === "increment") {
     const sum = toBigInt((answer as BatchResult).number ?? (answer.value as unknown as Long));
@@ -143,19 +149,25 @@ export function resultOf(operation: Operation, answer: Answer, header: ResponseH
 
 function keyAndValue(from: { key: Bytes; value: Bytes }): Pick<Entry, "key" | "keyBuffer" | "value" | "valueBuffer"> {
   const [keyBuffer, valueBuffer] = [toBuffer(from.key), toBuffer(from.value)];
-  return { key: keyBuffer.toString(), keyBuffer, value: valueBuffer.toString(), valueBuffer };
+  const pair = { key: "", keyBuffer, value: "", valueBuffer };
+  setText(pair, "key", keyBuffer, keyBuffer);
+  setText(pair, "value", valueBuffer, keyBuffer);
+  return pair;
 }
 
 export function entryOf(entry: ScanResponse["entries"][number]): Entry {
   const siblingBuffers = entry.siblings.map(toBuffer);
   const [version, ttlMs] = [versionOf(entry.version) ?? "", toNumber(entry.ttl_ms) || null];
-  return Object.assign(keyAndValue(entry), { version, ttlMs, siblings: siblingBuffers.map(String), siblingBuffers });
+  const result = Object.assign(keyAndValue(entry), { version, ttlMs, siblings: [], siblingBuffers });
+  setText(result, "siblings", siblingBuffers, result.keyBuffer);
+  return result;
 }
 
 /** Leaves out kinds that only a later version knows. */
 export function eventsOf(response: WatchResponse): WatchEvent[] {
   return response.events.flatMap((event) => {
     const kind = EVENT_KINDS.get(event.kind) as WatchEvent["kind"] | undefined;
-    return kind ? { kind, ...keyAndValue(event), version: versionOf(event.version), partition: event.partition } : [];
+    if (!kind) return [];
+    return Object.assign(keyAndValue(event), { kind, version: versionOf(event.version), partition: event.partition });
   });
 }

@@ -19,6 +19,7 @@ import {
   toJson,
 } from "./op";
 import type { Result } from "./results";
+import { textOf } from "./text";
 import { now, sleep } from "./waiting";
 
 // The pause does not grow beyond this, or the clients that lost most would try least.
@@ -88,7 +89,7 @@ export class Transaction {
 
   /** Returns what this run has written to the key, or else its value, the same each time. */
   async get(keyspace: Named, key: Data): Promise<string | null> {
-    return (await this.getBuffer(keyspace, key))?.toString() ?? null;
+    return textOf(toBytes("key", key), await this.getBuffer(keyspace, key));
   }
 
   async getBuffer(keyspace: Named, key: Data): Promise<Buffer | null> {
@@ -98,7 +99,7 @@ export class Transaction {
   }
 
   async getJson<T = unknown>(keyspace: Named, key: Data): Promise<T | null> {
-    return fromJson(key, await this.get(keyspace, key));
+    return fromJson(key, await this.getBuffer(keyspace, key));
   }
 
   put(keyspace: Named, key: Data, value: Data, options: Ttl = {}): void {

@@ -2,8 +2,9 @@
 const assert = require("node:assert/strict");
 const { spawnSync } = require("node:child_process");
 const { test } = require("node:test");
-const { connect, connectFromEnv } = require("..");
+const { connect, connectFromEnv, op } = require("..");
 const { numberOf } = require("../dist/messages");
+const { entryOf, resultOf } = require("../dist/results");
 const { NODE, errorOf, testKeys } = require("./fixtures");
 
 testKeys("a wrong argument is named", async (keys, client) => {
@@ -46,6 +47,43 @@ testKeys("values may be JSON or binary", async (keys, client) => {
   await keys.putMany(new Map([["b", Buffer.of(255)]]));
   await assert.rejects(keys.getJson("b"), /SyntaxError.*'b'/);
   await assert.rejects(keys.put("b", "", { ifAbsent: true }), { currentValueBuffer: Buffer.of(255) });
+});
+
+testKeys("bytes that are not UTF-8 never come back as text", async (keys, client) => {
+  const [binary, text] = [Buffer.of(0x22, 0xff, 0x22), "\ufeff\ufffd😀"];
+  const written = await keys.put(binary, binary);
+  const watch = keys.watch({ key: binary });
+  let event = await watch.next();
+  while (event.kind !== "present") event = await watch.next();
+  const [[entry], [batched]] = [(await keys.page()).entries, await keys.batch([op.get(binary)])];
+  for (const each of [await keys.read(binary), entry, batched, event]) {
+    assert.throws(() => each.value, /TypeError.*valueBuffer/);
+    assert.throws(() => each.key, /TypeError.*keyBuffer/);
+    assert.throws(() => JSON.stringify(each), TypeError);
+    assert.deepEqual([each.keyBuffer, each.valueBuffer], [binary, binary]);
+  }
+  assert.deepEqual(written.keyBuffer, binary);
+  await assert.rejects(keys.get(binary), /TypeError.*getBuffer/);
+  await assert.rejects(keys.getMany([binary]), /TypeError.*getBuffer/);
+  await assert.rejects(keys.getJson(binary), SyntaxError);
+  await client.transaction(async (each) => {
+    await assert.rejects(each.get(keys, binary), /TypeError.*getBuffer/);
+    await assert.rejects(each.getJson(keys, binary), SyntaxError);
+  });
+  const { results } = await errorOf(keys.batch([op.put("t", text), op.put(binary, "", { ifAbsent: true })]));
+  assert.throws(() => results[1].error.currentValue, /TypeError.*currentValueBuffer/);
+  assert.doesNotThrow(() => JSON.stringify(results[1].error));
+  assert.equal(await keys.get("t"), text);
+  await assert.rejects(keys.put("t", text.slice(0, -1)), /TypeError: value has half/);
+  assert.equal(await keys.deletePrefix(binary), 1);
+});
+
+test("a sibling that is not UTF-8 never comes back as text", () => {
+  const answer = { key: [], value: [], version: [], context: [], ttl_ms: 0, siblings: [Buffer.of(255)] };
+  for (const each of [entryOf(answer), resultOf(op.get("k"), answer, answer)]) {
+    assert.throws(() => each.siblings, /TypeError.*siblingBuffers/);
+    assert.deepEqual(each.siblingBuffers, answer.siblings);
+  }
 });
 
 testKeys("a prefix with a bound may end in the last byte", async (keys) => {

@@ -15,7 +15,8 @@ def text_of(key: Data, value: bytes | None) -> str | None:
 
 def json_of(key: Data, value: bytes | None, default: Any = None) -> Any:
     try:
-        return default if value is None else json.loads(value)
+        # Given bytes, json guesses their encoding, and takes the binary 31 00 00 00 for the number 1.
+        return default if value is None else json.loads(value.decode("utf-8-sig"))
     except (ValueError, RecursionError) as error:
         raise ValueError(f"the value of {key!r} is not JSON: {error}") from None
 

@@ -44,6 +44,8 @@ class EverydayTest(KeyspaceTest):
         self.keys.put("binary", b"\xff")
         for get in (self.keys.get_text, self.keys.get_json):
             self.assertRaisesRegex(ValueError, "'binary' is not", get, "binary")
+        self.keys.put("packed", (49).to_bytes(4, "little"))  # "1" in UTF-32
+        self.assertRaisesRegex(ValueError, "'packed' is not JSON", self.keys.get_json, "packed")
 
     def test_a_wrong_argument_is_named(self):
         keys, client = self.keys, self.client
