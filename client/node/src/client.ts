@@ -99,14 +99,15 @@ export class Client {
   readonly #cluster: Cluster;
   readonly #timeoutMs: number;
 
-  /** `endpoints` are nodes of one cluster: "HOST:PORT", several with commas between, or an array. */
+  /**
+   * `endpoints` are nodes of one cluster: "HOST:PORT", several with commas between, or an array. A call without
+   * arguments means 127.0.0.1:7400. Undefined is a TypeError, since it is what a variable that is not set gives.
+   */
   constructor(endpoints?: string | readonly string[], options?: ConnectOptions);
   constructor(...given: [endpoints?: string | readonly string[], options?: ConnectOptions]) {
     const [endpoints = ENDPOINT_DEFAULT, options = {}] = given;
-    if (given.length > 0 && given[0] === undefined) {
-      const text = `endpoints is undefined, so the client uses ${ENDPOINT_DEFAULT}; is a variable not set?`;
-      process.emitWarning(text, "QuorateWarning");
-    }
+    if (given.length > 0 && given[0] === undefined)
+      throw new TypeError(`endpoints is undefined; is a variable not set? For this machine, give ${ENDPOINT_DEFAULT}`);
     checkOptions(options, CONNECT_OPTIONS);
     if (typeof endpoints !== "string" && !Array.isArray(endpoints)) throw new TypeError("endpoints must be HOST:PORT");
     if (String(endpoints).includes("https://") && options.caFile === undefined)

@@ -155,14 +155,18 @@ test("connectFromEnv reads the variables as kvctl does", () => {
   assert.throws(() => timeoutOf({ KVCTL_TOKEN_FILE: "absent" }), /needs TLS/);
 });
 
-test("stderr has the warning of undefined endpoints, and the log under NODE_DEBUG", () => {
+test("a variable that is not set does not mean this machine", () => {
+  for (const given of [[undefined], [undefined, { timeoutMs: 1 }], [null], [""], [" , "], [[]], [[undefined]]])
+    assert.throws(() => connect(...given), /^(Type|Range)Error: endpoints/);
+});
+
+test("stderr has the log under NODE_DEBUG", () => {
   const stderrOf = (program, NODE_DEBUG) =>
     spawnSync(process.execPath, ["-e", `require("..").${program}`], {
       cwd: __dirname,
       env: { NODE_DEBUG },
     }).stderr.toString();
   const retries = `connect("${NODE}").keyspace("absent").get("k").catch(() => {})`;
-  assert.match(stderrOf("connect(undefined)"), /QuorateWarning: endpoints is undefined/);
   assert.match(stderrOf(retries, "quorate"), /QUORATE \d+: KEYSPACE_NOT_FOUND at node/);
   assert.equal(stderrOf("connect()") + stderrOf(retries), "");
 });
