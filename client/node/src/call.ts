@@ -308,9 +308,12 @@ export class Call {
     const { current } = this.cluster;
     // Otherwise each call with a short timeout would end before it has left the region.
     const hasStalledTwice = goesFar && hasStalled && this.deadline < Infinity && this.#tried.has(current);
-    if (((isDown || staysUnknown) && current === failed) || hasStalledTwice) {
+    const leaves = (isDown || staysUnknown) && current === failed;
+    if (leaves && (isDown || !this.cluster.leavesRegion(this.node))) {
       this.cluster.left.add(current);
       this.cluster.moveTo(this.node, failure.reason);
+    } else if (leaves || hasStalledTwice) {
+      void this.cluster.seekRefuge(this.#tried, failure.reason);
     }
   }
 }

@@ -76,6 +76,9 @@ export class Cluster {
   readonly #nodes = new Map<string, Node>();
   readonly #clientId = randomBytes(16);
   #name: string | undefined;
+  #seeksRefuge = false;
+  /** The last one that was not ready, so that the next search asks another. */
+  #failedRefuge: Node | undefined;
   #epoch = 0;
   #refreshAt = now() + REFRESH_MS;
   #sequence = 0;
@@ -91,7 +94,7 @@ export class Cluster {
   ) {
     this.#nearest = new Nearest(region, {
       probe: (address) => probe(address, credentials, this),
-      move: (from, to) => this.#moveNearer(from, to),
+      move: (from, to) => this.#moveIfReady(from, to, "it is nearer"),
     });
     this.#add(endpoints);
     this.current = this.after();
@@ -134,6 +137,23 @@ export class Cluster {
     this.current = node;
     if (left !== node && !this.isClosed)
       this.log("info", `leaving node ${left.address} for ${node.address}: ${reason}`);
+  }
+
+  leavesRegion(to: Node): boolean {
+    const [local] = this.#nearest.preferred();
+    return local.has(this.current.address) && !local.has(to.address);
+  }
+
+  /**
+   * Moves to a far node, but only once that is known to be ready. `current` still answers, and may serve other calls,
+   * which must not wait at a node behind a cut.
+   */
+  async seekRefuge(tried: Set<Node>, reason: string): Promise<void> {
+    if (this.#seeksRefuge || this.isClosed) return;
+    this.#seeksRefuge = true;
+    const [from, to] = [this.current, this.after(this.#failedRefuge ?? this.current, "", new Set(tried), true)];
+    const hasMoved = to !== from && (await this.#moveIfReady(from.address, to.address, reason));
+    [this.#seeksRefuge, this.#failedRefuge] = [false, hasMoved ? undefined : to];
   }
 
   /**
@@ -194,7 +214,7 @@ export class Cluster {
     }
   }
 
-  async #moveNearer(from: string, to: string): Promise<boolean> {
+  async #moveIfReady(from: string, to: string, reason: string): Promise<boolean> {
     const node = this.#nodes.get(to);
     if (!node) return false;
     const lookup = this.#startLookup(node, "", REFRESH_TIMEOUT_MS); // so no call waits for the connection
@@ -203,7 +223,7 @@ export class Cluster {
     // A node that is cut off from its cluster still answers a lookup.
     const health = await node.call(METHODS.checkHealth, {}, REFRESH_TIMEOUT_MS).catch(() => undefined);
     if (!health?.isServing || this.current.address !== from) return false;
-    this.moveTo(node, "it is nearer");
+    this.moveTo(node, reason);
     return true;
   }
 

@@ -151,9 +151,32 @@ for (const isWatch of [true, false]) {
     const note = () => zones.push(`${zoneOf(call.node)} of ${zoneOf(cluster.current)}`);
     await call.run(async () => note() < 3 && Promise.reject(stall));
     assert.match(zones[1], /^eu.. of eu/);
-    assert.match(zones[2], isWatch ? /^(us|ap).. of eu/ : /^(us|ap).. of (us|ap)/);
+    assert.match(zones[2], /^(us|ap).. of eu/);
+    if (!isWatch) await until(() => /us|ap/.test(zoneOf(cluster.current)));
   });
 }
+
+test("calls that fail in a cut-off region take the client only to a node that is ready", async (context) => {
+  const world = Object.assign(await pretendRegions(context, "eu/0"), { down: /us|ap/ });
+  const { cluster, zoneOf } = world;
+  const fail = async (writes) => {
+    const call = Object.assign(new Call(cluster, 3_600_000, { writes }), { isRepeatable: !writes });
+    call.deadline -= 1_800_000;
+    const stall = new Failure(Code.DEADLINE_EXCEEDED, "it has no majority", { reason: "DEADLINE" });
+    let attempts = 0;
+    const attempt = async () => {
+      if (++attempts === 2) call.deadline = 0;
+      throw stall;
+    };
+    await assert.rejects(call.run(attempt), { reason: "DEADLINE" });
+  };
+  for (const writes of [false, true, true, true, true]) {
+    await fail(writes);
+    assert.match(zoneOf(cluster.current), /eu/);
+  }
+  world.down = /us|ap.[01]/;
+  await until(() => fail(false).then(() => zoneOf(cluster.current) === "ap/2"));
+});
 
 testKeys("an unknown region is only logged", async ({ name }) => {
   const warnings = [];

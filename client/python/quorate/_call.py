@@ -235,10 +235,15 @@ class Call:
         current = self.cluster.current
         # Otherwise each call with a short timeout would end before it has left the region.
         has_stalled_twice = goes_far and has_stalled and self.deadline < math.inf and current in self._tried
-        if ((is_down or stays_unknown) and current is failed or has_stalled_twice) and self.node is not current:
+        if self.node is current:
+            return
+        leaves = (is_down or stays_unknown) and current is failed
+        if leaves and (is_down or not self.cluster.leaves_region(self.node)):
             self.cluster.left.add(current)
             log.info("leaving node %s for %s: %s", current.address, self.node.address, failure.reason)
             self.cluster.current = self.node
+        elif leaves or has_stalled_twice:
+            self.cluster.seek_refuge(self._tried, failure.reason)
 
 
 async def keyspace_info(cluster: Cluster, name: str, timeout: float, *, fresh: bool = False) -> KeyspaceInfo:

@@ -131,6 +131,8 @@ class Cluster:
         self.current = next(iter(self._nodes.values()))
         self.left: set[Node] = set()  # those that failed as `current` since a call last succeeded
         self._nearest = Nearest(self._region)
+        self._seeks_refuge = False
+        self._failed_refuge: Node | None = None  # the last one that was not ready, so that the next search asks another
         self.attempt_seconds = 0.0  # the longest of the recent attempts with a short timeout
         self.retry_budget = RetryBudget()
         self.keyspaces: dict[str, KeyspaceInfo] = {}
@@ -169,6 +171,28 @@ class Cluster:
         return min(order[start:] + order[:start], key=lambda each: (
             each is node, each in skipped, each in self.left, (each.address in local) == goes_far,
             (each.address in fast) == goes_far))
+
+    def leaves_region(self, to: Node) -> bool:
+        local, _ = self._nearest.preferred()
+        return self.current.address in local and to.address not in local
+
+    def seek_refuge(self, tried: set[Node], reason: str) -> None:
+        """Moves to a far node, but only once that is known to be ready. `current` still answers, and may serve other
+        calls, which must not wait at a node behind a cut."""
+        owner, origin = self._owner, self.current
+        to = self.after(self._failed_refuge or origin, "", set(tried), goes_far=True)
+
+        async def move() -> None:
+            try:
+                self._failed_refuge = None if await self._move(owner, origin.address, to.address, reason) else to
+            finally:
+                self._seeks_refuge = False
+
+        with self._mutex:
+            if self._seeks_refuge or to is origin:
+                return
+            self._seeks_refuge = True
+        self.runtime.spawn(move())
 
     def new_request_id(self, count: int = 1) -> dict[str, Any]:
         """Reserves `count` sequence numbers, and returns the first."""
@@ -233,7 +257,7 @@ class Cluster:
             self.on_close.discard(connection.close)
             connection.close()
 
-    async def _move(self, owner: object, origin: str, address: str) -> bool:
+    async def _move(self, owner: object, origin: str, address: str, reason: str = "it is nearer") -> bool:
         if not self._serves(owner) or (node := self._nodes.get(address)) is None:
             return False
         try:
@@ -246,7 +270,7 @@ class Cluster:
             return False
         if moves := self._serves(owner) and self.current.address == origin:
             self.current = node
-            log.info("leaving node %s for %s: it is nearer", origin, address)
+            log.info("leaving node %s for %s: %s", origin, address, reason)
         return moves
 
     def _start_lookup(self, node: Node, keyspace: str, seconds: float) -> _Lookup:

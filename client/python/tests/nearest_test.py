@@ -12,7 +12,7 @@ import quorate.asyncio
 from library_test import NODE, PATIENCE_S, KeyspaceTest, wait_until
 from quorate._call import Call
 from quorate._connection import Connection
-from quorate._failure import UNAVAILABLE, Failure
+from quorate._failure import DEADLINE_EXCEEDED, UNAVAILABLE, Failure
 from quorate._nearest import Nearest
 from quorate._runtime import finish
 
@@ -170,7 +170,25 @@ class ClientTest(KeyspaceTest):
                     self.assertRegex(call.node.address, "eu")
                     call._leave_node(Failure(UNAVAILABLE, "it stalls", reason="TOO_STALE"), False)
                 self.assertNotRegex(call.node.address, "eu")
-                self.assertEqual(call.cluster.current.address.startswith("eu"), is_watch)
+                wait_until(lambda: call.cluster.current.address.startswith("eu") == is_watch)
+
+    def test_calls_that_fail_in_a_cut_off_region_take_the_client_only_to_a_node_that_is_ready(self):
+        def used_after_failure(stays_unknown):
+            call = Call(client._inner._cluster, 3600)
+            call.deadline -= 3600
+            for _ in range(1 if stays_unknown else 2):
+                call._leave_node(Failure(DEADLINE_EXCEEDED, "it has no majority", reason="DEADLINE"), stays_unknown)
+            return call.cluster.current.address
+
+        self.pretend_regions()
+        self.enterContext(unittest.mock.patch.object(Nearest, "is_due", return_value=False))
+        self.down = ("us", "ap")
+        with quorate.connect("eu/0:1", region="eu", timeout=PATIENCE_S) as client:
+            client.ping()
+            for stays_unknown in (False, True, True, True, True):
+                self.assertRegex(used_after_failure(stays_unknown), "eu")
+            self.down = ("us", "ap/0", "ap/1")
+            wait_until(lambda: used_after_failure(False) == "ap/2:1")
 
     def test_an_unknown_region_is_only_logged(self):
         with self.assertLogs("quorate", "WARNING"), quorate.connect(NODE, region="mars", timeout=PATIENCE_S) as client:
