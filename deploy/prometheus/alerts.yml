@@ -388,6 +388,20 @@ groups:
           action: >-
             Read why the backup failed (journalctl -u quorate-backup, or the log of the CronJob's
             pod), and run it again: see docs/operating/backup.md, Schedule backups.
+      - alert: QuorateBackupMissing
+        # A keyspace without a backup has no age, so they are counted. Each node compares its own
+        # numbers; min: one that is cut off has not heard of the first backup.
+        expr: >-
+          min by (job) (quorate_keyspaces - on (job, instance) (
+            count by (job, instance) (quorate_backup_age_seconds)
+            or on (job, instance) 0 * quorate_keyspaces)) > 0
+        for: 26h
+        labels: {severity: warning}
+        annotations:
+          summary: "Keyspaces that have never been backed up: {{ $value }}"
+          action: >-
+            They are those of `kvctl keyspace list` that have no quorate_backup_age_seconds. Back up
+            all keyspaces: see docs/operating/backup.md, Schedule backups.
       - alert: QuorateCertificateExpires
         expr: quorate_tls_valid_seconds < 21 * 24 * 3600
         labels: {severity: warning}

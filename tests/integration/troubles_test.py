@@ -275,8 +275,23 @@ class DeploymentTest(unittest.TestCase):
                       "expr": 'count by (alertname) (ALERTS{alertstate="firing"})', "eval_time": "30m",
                       "exp_samples": [{"labels": f'{{alertname="Quorate{alert}"}}', "value": 1}] if alert else []}]}
                  for series, alert in cases]
+        self.check_alerts(tests)
+
+    def test_an_alert_rings_for_a_keyspace_that_has_never_been_backed_up(self):
+        def series(instance, *backed_up):
+            return [{"series": f'quorate_keyspaces{{instance="{instance}"}}', "values": "2+0x400"},
+                    *({"series": f'quorate_backup_age_seconds{{instance="{instance}",keyspace="{name}"}}',
+                       "values": "60+0x400"} for name in backed_up)]
+
+        cases = [(series("a"), 2), (series("a", "x") + series("b", "x"), 1), (series("a", "x", "y") + series("b"), 0)]
+        self.check_alerts([{"interval": "4m", "input_series": given, "promql_expr_test": [
+            {"expr": 'count(ALERTS{alertname="QuorateBackupMissing",alertstate="firing"})', "eval_time": when,
+             "exp_samples": [{"labels": "{}", "value": 1}] if fires else []}
+            for when, fires in (("25h", False), ("26h30m", missing > 0))]} for given, missing in cases], "10m")
+
+    def check_alerts(self, tests, interval="1m"):
         with tempfile.NamedTemporaryFile("w", prefix="quorate-test-") as file:
-            json.dump({"rule_files": [ALERTS], "tests": tests}, file)
+            json.dump({"rule_files": [ALERTS], "evaluation_interval": interval, "tests": tests}, file)
             file.flush()
             checked = run([promtool(), "test", "rules", file.name])
         self.assertEqual(checked.code, 0, checked.output + checked.errors)
