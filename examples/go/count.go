@@ -1,6 +1,8 @@
 // Adds 1 to the counter that each line of the input names, exactly once, and prints the sum.
 //
 //	count HOST:PORT,HOST:PORT,HOST:PORT KEYSPACE
+//
+// Like kvctl, it reads KVCTL_CACERT, KVCTL_TOKEN_FILE and KVCTL_REGION.
 package main
 
 import (
@@ -14,7 +16,9 @@ import (
 	"time"
 
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/keepalive"
+	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/resolver"
 	"google.golang.org/grpc/resolver/manual"
 	kv "quorate.dev/quorate/kv/v1"
@@ -37,6 +41,27 @@ func must(err error, what string) {
 	}
 }
 
+// Returns how to secure the channel, and a context with the metadata for every call.
+func settings() (grpc.DialOption, context.Context) {
+	ctx := context.Background()
+	if region := os.Getenv("KVCTL_REGION"); region != "" {
+		ctx = metadata.AppendToOutgoingContext(ctx, "quorate-region", region)
+	}
+	caFile := os.Getenv("KVCTL_CACERT")
+	if caFile == "" || caFile == "none" {
+		return grpc.WithInsecure(), ctx
+	}
+	if tokenFile := os.Getenv("KVCTL_TOKEN_FILE"); tokenFile != "" && tokenFile != "none" {
+		token, err := os.ReadFile(tokenFile)
+		must(err, "no token")
+		ctx = metadata.AppendToOutgoingContext(ctx, "authorization", "Bearer "+strings.TrimSpace(string(token)))
+	}
+	// Every node's certificate has this name, whatever its address.
+	tls, err := credentials.NewClientTLSFromFile(caFile, "node")
+	must(err, "no CA")
+	return grpc.WithTransportCredentials(tls), ctx
+}
+
 func main() {
 	addresses, keyspace := os.Args[1], os.Args[2]
 	var list resolver.State
@@ -45,11 +70,12 @@ func main() {
 	}
 	nodes := manual.NewBuilderWithScheme("quorate")
 	nodes.InitialState(list)
-	channel, err := grpc.Dial("quorate:///cluster", grpc.WithResolvers(nodes), grpc.WithInsecure(),
+	security, ctx := settings()
+	channel, err := grpc.Dial("quorate:///cluster", grpc.WithResolvers(nodes), security,
 		grpc.WithDefaultServiceConfig(serviceConfig),
 		grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: 10 * time.Second, Timeout: 5 * time.Second}))
 	must(err, "no channel")
-	data, ctx := kv.NewKeyValueClient(channel), context.Background()
+	data := kv.NewKeyValueClient(channel)
 
 	state, err := kv.NewAdminClient(channel).GetClusterState(ctx, &kv.GetClusterStateRequest{NamedOnly: true})
 	must(err, "no cluster")

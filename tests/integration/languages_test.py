@@ -35,7 +35,8 @@ class Counting:
     def __init__(self, folder, addresses):
         self.given, self.sums = [], []
         self._ending = False
-        self.process = subprocess.Popen(["./count", addresses, "words"], cwd=folder, env=ENVIRONMENT,
+        self.process = subprocess.Popen(["./count", addresses, "words"], cwd=folder,
+                                        env={**ENVIRONMENT, "KVCTL_REGION": "eu"},
                                         stdin=subprocess.PIPE, stdout=subprocess.PIPE, bufsize=0)
         self._thread = threading.Thread(target=self._feed)
         self._thread.start()
@@ -107,6 +108,16 @@ class LanguagesTest(libraries.LibraryTest):
         self.assertEqual(blocks("go"), [(TREE / "examples/go/count.go").read_text(encoding="utf-8")],
                          "docs/using/grpc.md and examples/go/count.go differ")
 
+    def test_it_counts_with_tls_and_a_token(self):
+        script = """
+            "$0" user create counter --save counter.token >&2; "$0" grant counter write demo >&2
+            echo word | KVCTL_TOKEN_FILE=counter.token ./count "$KVCTL_ENDPOINTS" demo"""
+        kvctl = f"{cluster.BIN}/kvctl"
+        printed = subprocess.run([kvctl, "demo", "--secure", "--nodes", "1", "--", "bash", "-ec", script, kvctl],
+                                 cwd=self.folder, env=ENVIRONMENT, stdout=subprocess.PIPE, text=True,
+                                 timeout=PATIENCE_S, check=True).stdout
+        self.assertEqual(printed, "word 1\n")
+
     def test_counters_are_exact_while_nodes_are_killed_in_turn(self):
         self.start_cluster(relayed=False)
         nodes = self.nodes.nodes
@@ -132,6 +143,7 @@ class LanguagesTest(libraries.LibraryTest):
         self.start_program(relay.address)
         self.assert_exact()
         self.assertGreater(relay.lost, 0)
+        self.assertEqual(relay.metadata["Increment"].get("quorate-region"), "eu")
         self.assertLess(relay.timeouts["Increment"], PATIENCE_S, "without a deadline, a node waits 5 s only")
         # An id without the cluster's time works until the partition forgets one: too late for a test.
         told = [messages("key_value").IncrementRequest.FromString(request).header.request_id.cluster_time_us

@@ -80,6 +80,7 @@ class Relay(grpc.GenericRpcHandler):
         self.seconds_per_megabyte = 0.0
         self.requests: list[tuple[str, bytes]] = []
         self.timeouts: dict[str, float] = {}  # of each method's last call, in seconds
+        self.metadata: dict[str, dict[str, str]] = {}  # of each method's last call
         self.address = f"127.0.0.1:{free_ports(1)[0]}"
         self._random = random.Random(1)
         self._channel = grpc.insecure_channel(
@@ -92,6 +93,7 @@ class Relay(grpc.GenericRpcHandler):
     def service(self, handler_call_details: Any) -> Any:
         path = handler_call_details.method
         name = path.rpartition("/")[2]
+        self.metadata[name] = dict(handler_call_details.invocation_metadata)
 
         def noted(requests: Iterator[bytes]) -> Iterator[bytes]:
             try:
