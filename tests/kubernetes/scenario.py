@@ -206,9 +206,18 @@ class Scenario:
         self.kvctl("restore /backup/db raft")
         self.verify(5)
 
-    def install_without_tls(self) -> None:
-        run("helm", "install", "plain", CHART, "--set=image=any,insecure=true,minReadySeconds=0,options.cores=2",
-            "--set=redis.enabled=true", *WAIT)
+    def install_without_tls_on_one_host(self) -> None:
+        def pods() -> Any:
+            return self.api.call("GET", "pods?labelSelector=app.kubernetes.io/instance=plain")["items"]
+
+        install = ("helm", "install", "plain", CHART, "--set=image=any,insecure=true,minReadySeconds=0,options.cores=2",
+                   r"--set=redis.enabled=true,nodeSelector.kubernetes\.io/hostname=host-0")
+        run(*install)
+        wait_until(lambda: sum("anti-affinity" in json.dumps(pod["status"]) for pod in pods()) == 2,
+                   "two pods wait for hosts of their own")
+        run("helm", "uninstall", "plain")
+        wait_until(lambda: not pods(), "its pods are gone")
+        run(*install, "--set=spread.shareHosts=true", *WAIT)
         self.kvctl(f"health --wait {PATIENCE_S}s", "plain")
         with socket.create_connection((self.pods()["plain-0"], 6379), PATIENCE_S) as connection:
             connection.sendall(b"GET greeting\r\n")
@@ -227,7 +236,7 @@ def main() -> int:
         for step in (scenario.install, scenario.roll, scenario.grow_to_five, scenario.refuse_too_few_pods,
                      scenario.shrink_to_three, scenario.roll_back_to_five, scenario.lose_a_volume,
                      scenario.reinstall_without_the_first_volume, scenario.remove_a_pod_for_good,
-                     scenario.back_up_and_restore, scenario.install_without_tls):
+                     scenario.back_up_and_restore, scenario.install_without_tls_on_one_host):
             print(f"{time.monotonic() - begin:4.0f} s  {step.__name__}")
             step()
     except Exception:

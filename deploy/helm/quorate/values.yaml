@@ -41,8 +41,11 @@ options: {}
 # The region, which goes before each pod's zone. Without it, each zone counts as a region.
 region: ""
 
-# What the scheduler does if it cannot spread the pods evenly: ScheduleAnyway or DoNotSchedule.
 spread:
+  # Each pod needs a host of its own, and is Pending without one. With true, pods may share a host,
+  # whose loss can then take all replicas of a partition.
+  shareHosts: false
+  # What the scheduler does if it cannot spread the pods evenly: ScheduleAnyway or DoNotSchedule.
   zones: ScheduleAnyway
   hosts: ScheduleAnyway
 

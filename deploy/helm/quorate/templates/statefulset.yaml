@@ -31,6 +31,16 @@ spec:
       {{- include "quorate.pod" . | nindent 6 }}
       # kvd breaks off its own stop after 60 s.
       terminationGracePeriodSeconds: 70
+      {{- if not .Values.spread.shareHosts }}
+      # A spread constraint is not enough: if there is only one host, all pods on it are spread evenly.
+      affinity:
+        podAntiAffinity:
+          requiredDuringSchedulingIgnoredDuringExecution:
+            - topologyKey: kubernetes.io/hostname
+              labelSelector:
+                matchLabels:
+                  {{- include "quorate.nodeLabels" . | nindent 18 }}
+      {{- end }}
       topologySpreadConstraints:
         {{- range $key, $otherwise := dict "topology.kubernetes.io/zone" .Values.spread.zones "kubernetes.io/hostname" .Values.spread.hosts }}
         - topologyKey: {{ $key }}
