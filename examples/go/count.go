@@ -24,10 +24,12 @@ import (
 	kv "quorate.dev/quorate/kv/v1"
 )
 
+// Add Put, Delete and Batch only for raft keyspaces: a quorum keyspace would apply a repeat again.
 const serviceConfig = `{
   "loadBalancingConfig": [{"round_robin": {}}],
   "methodConfig": [{
-    "name": [{"service": "kv.v1.KeyValue"}, {"service": "kv.v1.Admin", "method": "GetClusterState"}],
+    "name": [{"service": "kv.v1.KeyValue", "method": "Get"}, {"service": "kv.v1.KeyValue", "method": "Increment"},
+             {"service": "kv.v1.Admin", "method": "GetClusterState"}],
     "timeout": "60s",
     "waitForReady": true,
     "retryPolicy": {"maxAttempts": 5, "initialBackoff": "0.5s", "maxBackoff": "15s", "backoffMultiplier": 4,

@@ -2,6 +2,7 @@
 libraries pass their own tests, and the manual's programs for them run."""
 
 import collections
+import json
 import os
 import pathlib
 import re
@@ -107,6 +108,10 @@ class LanguagesTest(libraries.LibraryTest):
     def test_the_page_shows_the_program(self):
         self.assertEqual(blocks("go"), [(TREE / "examples/go/count.go").read_text(encoding="utf-8")],
                          "docs/using/grpc.md and examples/go/count.go differ")
+
+    def test_the_retry_policy_repeats_no_write_of_a_quorum_keyspace(self):
+        (retried,) = json.loads(re.search(r"serviceConfig = `(.*?)`", PAGE, re.DOTALL)[1])["methodConfig"]
+        self.assertLessEqual({name.get("method") for name in retried["name"]}, {"Get", "Increment", "GetClusterState"})
 
     def test_it_counts_with_tls_and_a_token(self):
         script = """
