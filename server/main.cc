@@ -12,10 +12,12 @@
 #include <csignal>
 #include <cstdio>
 #include <cstdlib>
+#include <filesystem>
 #include <functional>
 #include <future>
 #include <memory>
 #include <optional>
+#include <system_error>
 #include <thread>
 
 #include "absl/synchronization/mutex.h"
@@ -154,6 +156,38 @@ void WarnOfTightMemory(const KvdOptions& options, const NodeSize& size) {
 int Refuse(int code, const absl::Status& status) {
   std::fputs(fmt::format("kvd: {}\n", std::string(status.message())).c_str(), stderr);
   return code;
+}
+
+// Takes `rights` from a file or directory, if it exists. Fails if it stays open to everybody.
+absl::Status Withdraw(const std::filesystem::path& path, mode_t rights) {
+  struct stat found{};
+  if (stat(path.c_str(), &found) != 0 || (found.st_mode & rights) == 0 ||
+      chmod(path.c_str(), found.st_mode & ALLPERMS & ~rights) == 0 ||
+      (found.st_mode & S_IRWXO) == 0) {
+    return absl::OkStatus();
+  }
+  return absl::PermissionDeniedError(
+      fmt::format("every account may use {}, and kvd cannot change that: make kvd's account its "
+                  "owner, or accept it with --insecure",
+                  path.string()));
+}
+
+// The umask makes new files private. This closes those that an older release or a copy left open.
+// It leaves the data directory itself alone, which may be a mount point that belongs to root.
+absl::Status CloseFilesToOthers(const KvdOptions& options) {
+  absl::Status status;
+  for (const char* name : {"log", "data", "audit"}) {
+    status.Update(Withdraw(std::filesystem::path(options.data_dir) / name, S_IRWXG | S_IRWXO));
+  }
+  // The group's rights stay here, since they also limit the ACL that admits a log shipper.
+  std::error_code error;
+  for (std::filesystem::directory_iterator file(options.audit_dir, error), end; file != end;
+       file.increment(error)) {
+    if (file->path().extension() == ".jsonl") {
+      status.Update(Withdraw(file->path(), S_IRWXO));
+    }
+  }
+  return options.insecure ? absl::OkStatus() : status;
 }
 
 // Five minutes: longer than a reboot takes.
@@ -320,8 +354,7 @@ absl::Status Process::Start() {
 }
 
 absl::Status Process::StartNode() {
-  // Other accounts must not read the data. If mkdir fails, the node reports why.
-  mkdir(options_.data_dir.c_str(), S_IRWXU);
+  RETURN_IF_ERROR(CloseFilesToOthers(options_));
   NodeOptions node = ToNodeOptions(options_, size_, &*entry_, &audit_);
   node.reclaimer = &reclaimer_;
   node_ = std::make_unique<Node>(runtime_.runtime(), std::move(node));
@@ -507,6 +540,7 @@ int CheckReady(const KvdOptions& options) {
 int Run(const KvdCommand& command) {
   const KvdOptions& options = command.options;
   const sigset_t signals = BlockSignals();
+  umask(S_IRWXG | S_IRWXO);
   if (absl::Status status = StartLog({.level = options.log_level, .file = options.log_file});
       !status.ok()) {
     return Refuse(kExitRefused, status);

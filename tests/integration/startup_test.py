@@ -1,6 +1,7 @@
 """Starting, stopping and refusing to start: real processes."""
 
 import os
+import pathlib
 import signal
 import time
 
@@ -33,6 +34,27 @@ class StartupTest(ClusterTest):
                        "0.0.0.0:1"]
             self.assert_refused(run(command), flag, "--insecure", code=2)
         self.assertFalse(os.path.exists(node.data_dir))
+
+    def test_files_are_private_in_an_open_directory_and_after_an_older_release(self):
+        self.addCleanup(os.umask, os.umask(0o022))
+        nodes = self.new_cluster(1)
+        node = nodes.nodes[0]
+        os.mkdir(node.data_dir)
+        nodes.start_and_init()
+        node.stop()
+        top = pathlib.Path(node.data_dir)
+        self.assertEqual([path for path in top.rglob("*") if path.stat().st_mode & 0o077], [])
+        folders = [path for path in top.iterdir() if path.is_dir()]
+        self.assertEqual({path.name for path in folders}, {"audit", "data", "log"})
+        for path in folders:
+            path.chmod(0o755)
+        nodes.start()
+        self.assertEqual([path for path in folders if path.stat().st_mode & 0o077], [])
+        node.stop()
+        audit = top / "audit" / "admin.jsonl"
+        audit.chmod(0o644)
+        nodes.start("--audit-dir", str(audit.parent))
+        self.assertEqual(audit.stat().st_mode & 0o007, 0)
 
     def test_sighup_opens_the_log_file_anew(self):
         node = self.new_cluster(1).nodes[0]
