@@ -1,5 +1,7 @@
 """Starting, stopping and refusing to start: real processes."""
 
+import contextlib
+import http.client
 import os
 import pathlib
 import signal
@@ -67,6 +69,16 @@ class StartupTest(ClusterTest):
         self.assertEqual(node.stop()[0], 0)
         with open(path, encoding="utf-8") as log:
             self.assertIn("kvd/stopping", log.read())
+
+    def test_pages_on_loopback_refuse_a_host_that_a_web_page_chose(self):
+        nodes = self.new_cluster(1)
+        nodes.start()
+        port = nodes.nodes[0].http_port
+        for host, status in (("site.example", 421), ("localhost", 200), ("127.0.0.1", 200)):
+            for page in ("/metrics", "/healthz"):
+                with contextlib.closing(http.client.HTTPConnection("127.0.0.1", port, PATIENCE_S)) as connection:
+                    connection.request("GET", page, headers={"Host": f"{host}:{port}"})
+                    self.assertEqual(connection.getresponse().status, status, (host, page))
 
     def test_refuses_folder_in_use(self):
         nodes = self.new_cluster(1)

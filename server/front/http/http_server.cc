@@ -8,6 +8,7 @@
 #include "common/status_macros.h"
 #include "server/front/http/http_connections.h"
 #include "server/front/http/http_exchange.h"
+#include "server/front/http/http_request.h"
 
 namespace quorate {
 namespace {
@@ -56,14 +57,17 @@ HttpAnswer PageFor(const HttpHead& head, const HttpConnection& connection,
   return TextPage(200, sources.metrics(), "text/plain; version=0.0.4; charset=utf-8");
 }
 
-bool ServePage(HttpConnection* connection, const HttpSources& sources) {
+bool ServePage(HttpConnection* connection, const std::string& address, const HttpSources& sources) {
   const auto head = ParseHttpHead(connection->TakeHead());
   if (!head.ok()) {
     return RefuseHttp(connection, head.status());
   }
   return ExchangeHttp(connection, *head, [&](const HttpBodyReader&) {
+    const absl::Status host = CheckHttpHost(*head, address);
     // Probes and scrapers return less often than an idle connection is kept.
-    return HttpReply{.answer = PageFor(*head, *connection, sources), .closes = true};
+    return HttpReply{.answer = host.ok() ? PageFor(*head, *connection, sources)
+                                         : HttpErrorAnswer(host, /*writes=*/false),
+                     .closes = true};
   });
 }
 
@@ -73,20 +77,22 @@ absl::StatusOr<std::unique_ptr<HttpServer>> HttpServer::Listen(const std::string
                                                                const Clock* clock, NodeTls* tls) {
   ASSIGN_OR_RETURN(auto connections, HttpConnections::Listen(address, kPageLimits, clock,
                                                              {.option = "http", .tls = tls}));
-  return std::unique_ptr<HttpServer>(new HttpServer(std::move(connections)));
+  return std::unique_ptr<HttpServer>(new HttpServer(std::move(connections), address));
 }
 
-HttpServer::HttpServer(std::unique_ptr<HttpConnections> connections)
-    : connections_(std::move(connections)) {}
+HttpServer::HttpServer(std::unique_ptr<HttpConnections> connections, std::string address)
+    : address_(std::move(address)), connections_(std::move(connections)) {}
 
 HttpServer::~HttpServer() = default;
 
 int HttpServer::port() const { return connections_->port(); }
 
 void HttpServer::Start(HttpSources sources) {
-  connections_->Start([sources = std::move(sources)](
-                          HttpConnection* connection) { return ServePage(connection, sources); },
-                      /*under_pressure=*/[] { return false; });
+  connections_->Start(
+      [this, sources = std::move(sources)](HttpConnection* connection) {
+        return ServePage(connection, address_, sources);
+      },
+      /*under_pressure=*/[] { return false; });
 }
 
 }  // namespace quorate

@@ -35,6 +35,7 @@ struct HttpSources {
 // GET /metrics  Prometheus text.
 //
 // The first two allow plaintext even if TLS is required, since supervisors have no certificates.
+// On loopback, all three refuse a Host that a web page could have chosen (CheckHttpHost).
 //
 // The server has two threads of its own, off the data path. main() owns it. The destructor closes
 // the port and waits for running requests.
@@ -52,8 +53,9 @@ class HttpServer {
   void Start(HttpSources sources);
 
  private:
-  explicit HttpServer(std::unique_ptr<HttpConnections> connections);
+  HttpServer(std::unique_ptr<HttpConnections> connections, std::string address);
 
+  const std::string address_;
   const std::unique_ptr<HttpConnections> connections_;
 };
 
