@@ -1,9 +1,13 @@
 """kvctl redis copy between two keyspaces, with TLS and tokens. tests/redis/copy_test.py uses a real Redis."""
 
 import json
+import pathlib
+import socket
 import ssl
+import subprocess
 from typing import Any
 
+import children
 import cluster
 from access_test import NOT_AUTHORISED, Secured
 from cluster import DONE, PATIENCE_S, REFUSED, UNREACHABLE, USAGE, wait_until
@@ -38,6 +42,18 @@ class CopyTest(Secured):
         self.assert_code(code, result)
         self.assertNotIn(self.token("mover")[-30:-1], result.output + result.errors)
         return result
+
+    def test_the_process_list_shows_no_password(self) -> None:
+        silent = self.enterContext(socket.create_server(("127.0.0.1", 0)))
+        silent.settimeout(PATIENCE_S)
+        url = f"redis://:se@cret@127.0.0.1:{silent.getsockname()[1]}"
+        copy = self.enterContext(children.start([f"{cluster.BIN}/kvctl", "redis", "copy", url, url],
+                                                stderr=subprocess.DEVNULL))
+        self.addCleanup(copy.kill)
+        connection = self.enterContext(silent.accept()[0])
+        self.assertIn(b"se@cret", connection.recv(1000))
+        shown = pathlib.Path(f"/proc/{copy.pid}/cmdline").read_text(encoding="utf-8")
+        self.assertEqual(shown.count("redis://********@127.0.0.1"), 2, shown)
 
     def test_copies_verifies_and_refuses(self) -> None:
         self.start(1)

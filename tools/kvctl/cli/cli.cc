@@ -441,6 +441,7 @@ absl::Status CheckCommandLine(const std::vector<std::string>& words, Command roo
 
 int RunCommandLine(int argc, char** argv) {
   std::vector<std::string> words(argv + std::min(argc, 1), argv + argc);
+  std::for_each(argv, argv + argc, BlankUrlPassword);
   if (!words.empty() && words[0] == kSupervisorArgument) {
     return RunSupervisor({words.begin() + 1, words.end()});
   }

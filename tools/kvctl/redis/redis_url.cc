@@ -89,6 +89,15 @@ std::string WithoutUrlPasswords(std::string message, const std::vector<std::stri
   return message;
 }
 
+void BlankUrlPassword(char* argument) {
+  const std::string_view text = argument;
+  const size_t end = text.rfind('@');
+  if ((text.starts_with("redis://") || text.starts_with("rediss://")) &&
+      end != std::string_view::npos) {
+    std::fill(argument + text.find('/') + 2, argument + end, '*');
+  }
+}
+
 std::optional<uint64_t> ParseRedisNumber(std::string_view text) {
   uint64_t number = 0;
   const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);

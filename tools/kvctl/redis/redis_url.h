@@ -22,6 +22,10 @@ absl::StatusOr<RedisUrl> ParseRedisUrl(std::string_view text);
 [[nodiscard]] std::string WithoutUrlPasswords(std::string message,
                                               const std::vector<std::string>& words);
 
+// Overwrites the user and password in `argument` if it is a Redis URL. The process list shows the
+// memory of a program's arguments to every account.
+void BlankUrlPassword(char* argument);
+
 // Accepts only decimal digits.
 [[nodiscard]] std::optional<uint64_t> ParseRedisNumber(std::string_view text);
 
