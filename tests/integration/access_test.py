@@ -181,7 +181,7 @@ class OneNodeTest(Secured):
         store = self.certs.path("backups")
         self.add_user("owner", ("admin", "k"), ("read", "other"))
         self.admin("keyspace", "create", "other", "--replicas", "1")
-        without_users = self.kvctl("owner", "backup", "create", store)
+        without_users = self.kvctl(None, "backup", "create", store)
         self.assert_code(12, without_users)
         self.assertIn("lacks the users", without_users.errors)
         store += "2"
@@ -280,6 +280,18 @@ class OneNodeTest(Secured):
         refused = self.node.run_to_end(*self.certs.node_flags(), "--tls", "prefer")
         self.assert_code(REFUSED, refused)
         self.assertIn("--tls require", refused.errors)
+
+    def test_a_credential_binds_before_authentication_is_enabled(self):
+        self.add_user("shop", ("read", "k"))
+        self.assert_code(DONE, self.kvctl("shop", "get", "k", "a"))
+        self.assert_refused("shop lacks write", self.kvctl("shop", "put", "k", "a", "2"))
+        self.assert_refused("shop lacks admin", self.kvctl("shop", "keyspace", "drop", "k", "--yes"))
+        self.assert_refused("there is no such user", self.kvctl("anna", "get", "k", "a"))
+        self.admin("token", "drop", "shop", *self.admin("user", "list").json()["users"][0]["token_ids"])
+        self.assert_refused("it was dropped", self.kvctl("shop", "get", "k", "a"))
+        self.assertEqual(self.by_http("shop", "GET", "/v1/keyspaces/k/keys/a").status, 401)
+        of_proxy = {"Authorization": "Basic YTpi"}
+        self.assertEqual(self.by_http(None, "GET", "/v1/keyspaces/k/keys/a", headers=of_proxy).read(), b"1")
 
     def test_a_certificate_names_one_user_or_nobody(self):
         self.admin("names", "require")

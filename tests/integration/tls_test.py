@@ -183,7 +183,8 @@ class NodeTest(ClusterTest):
             health = channel.unary_unary("/grpc.health.v1.Health/Check")
             wait_until(lambda: health(b"", timeout=PATIENCE_S, wait_for_ready=True) == b"\x08\x01",
                        PATIENCE_S, "it says that it serves")
-        got = self.cluster.kvctl_again(*self.trust, *self.certs.user_flags(), "get", "k", "a")
+        self.certs.cert("user", "admin")
+        got = self.cluster.kvctl_again(*self.trust, *self.certs.user_flags("admin"), "get", "k", "a")
         self.assertEqual(got.json()["value"], "1")
         self.assertEqual(node.stop()[0], 0)
 
@@ -204,7 +205,7 @@ class NodeTest(ClusterTest):
     def test_an_intermediate_authority_is_enough_and_https_takes_no_cbc(self):
         self.certs.issue("own", "/CN=cluster", *OF_AUTHORITY)
         self.certs.issue("node", "/CN=node", *OF_NODE, by="own")
-        self.certs.issue("anna", "/CN=anna", by="own")
+        self.certs.issue("anna", "/CN=admin", by="own")
         self.trust[1] = self.certs.ca = self.certs.path("own.crt")
         self.start_one()
         curl = ["curl", "-q", "--noproxy", "*", "--fail", *self.trust, *self.certs.user_flags(),
@@ -258,14 +259,17 @@ class NodeTest(ClusterTest):
     def test_one_authority_follows_another_under_a_client_that_goes_on(self):
         self.start_one()
         new, old = Authority(self), self.certs
+        for authority in (new, old):
+            authority.cert("user", "admin")
         watched = old.path("watched")
-        command = self.cluster.kvctl_command(*self.trust, *old.user_flags(), "watch", "k", "a", timeout=PATIENCE_S)
+        command = self.cluster.kvctl_command(*self.trust, *old.user_flags("admin"), "watch", "k", "a",
+                                             timeout=PATIENCE_S)
         with open(watched, "wb") as output:
             watch = subprocess.Popen(command, stdout=output)
         self.addCleanup(watch.wait)
         self.addCleanup(watch.kill)
         wait_until(lambda: '"1"' in read(watched), PATIENCE_S, "the watch has begun")
-        for name in ("ca.crt", "node.key", "node.crt", "anna.key", "anna.crt"):
+        for name in ("ca.crt", "node.key", "node.crt", "admin.key", "admin.crt"):
             shutil.copy(new.path(name), old.path(name))
         self.node.kill()  # so that the watch has to connect anew
         self.node.start(*old.node_flags())

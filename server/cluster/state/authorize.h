@@ -21,6 +21,13 @@ struct Need {
   bool always = false;
 };
 
+// Returns true if the caller is authorized even while authentication is off, because it presents a
+// certificate or one of Quorate's tokens. Other passwords do not count: a Redis client must send
+// one to name its keyspace, and an HTTP proxy may pass on its own.
+[[nodiscard]] inline bool IsAlwaysChecked(const internal::v1::Caller& caller) {
+  return !caller.certificate_name().empty() || !caller.token_user().empty();
+}
+
 // Returns the authenticated user or kAdminName, valid as long as `caller`, or else a NO_NAME error.
 // A token takes precedence over a certificate.
 [[nodiscard]] absl::StatusOr<std::string_view> NameOfCaller(const kv::v1::Access& access,

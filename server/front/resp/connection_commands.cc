@@ -19,7 +19,7 @@ namespace {
 
 constexpr size_t kClientNameBytesMax = 256;
 
-// While authentication is off, any password is accepted, as by the other ports.
+// While authentication is off, any password that is not a token is accepted, as by the other ports.
 absl::Status LogIn(const SessionCall& call, std::string_view user, std::string_view password) {
   const bool names_keyspace = !user.empty() && user != "default";
   if (names_keyspace && !CheckKeyspaceName("user", user).ok()) {

@@ -31,6 +31,12 @@ class TopologyTest : public ::testing::Test {
     }
     AddKeyspace("redis", kv::v1::ROUTING_REDIS_CLUSTER, {1, 2, 3, 4});
     AddKeyspace("jobs", kv::v1::ROUTING_REDIS, {5});
+    kv::v1::Access access;
+    access.add_users()->set_name("anna");
+    kv::v1::Grant& grant = *access.mutable_users(0)->add_grants();
+    grant.set_right(kv::v1::RIGHT_READ);
+    grant.set_keyspaces("*");
+    state_.set_access(access.SerializeAsString());
   }
 
   void AddKeyspace(const char* name, kv::v1::Routing routing, std::initializer_list<int> groups) {

@@ -46,14 +46,19 @@ bool Guard::IsIdle() const {
 absl::Status Guard::CheckAccess(const ClusterView* view, const internal::v1::Caller& caller,
                                 const Need& need) const {
   const kv::v1::Access& access = AccessIn(view);
-  return access.names_required() || parts_.requires_auth || need.always
+  return access.names_required() || parts_.requires_auth || need.always || IsAlwaysChecked(caller)
              ? Authorize(access, caller, need)
              : absl::OkStatus();
 }
 
+bool Guard::NeedsName(const CallState& state) const {
+  return state.from_ == CallOrigin::kClient &&
+         (parts_.requires_auth || IsAlwaysChecked(state.caller()));
+}
+
 bool Guard::IsEnforced(const CallState& state) const {
   return AccessIn(state.view_.get()).names_required() || state.call_.need.always ||
-         (parts_.requires_auth && state.from_ == CallOrigin::kClient);
+         NeedsName(state);
 }
 
 absl::Status Guard::CheckCaller(CallState* state, const google::protobuf::Message* request) {
@@ -90,7 +95,7 @@ absl::Status Guard::Enter(CallState* state, const google::protobuf::Message* req
   if (status.ok() && call.is_final() && !call.changes_access() &&
       (parts_.requires_tls || IsEnforced(*state))) {
     state->registration_.emplace(parts_.authorized_writes, &state->caller(), &call.need,
-                                 parts_.requires_auth && state->from_ == CallOrigin::kClient);
+                                 NeedsName(*state));
     status = CheckAgainstLatest(state);
   }
   if (!status.ok() || state->from_ == CallOrigin::kNode || request == nullptr) {

@@ -72,7 +72,8 @@ class Guard {
 
   explicit Guard(const Parts& parts);
 
-  // True if data requests may skip the Guard: access was never set up and cannot be enforced.
+  // True if data requests may skip the Guard, unless their caller IsAlwaysChecked: access was never
+  // set up and cannot be enforced.
   [[nodiscard]] bool IsIdle() const;
 
   // Authorizes the call and charges its quotas. An error means "not done". `request` may be null.
@@ -96,6 +97,8 @@ class Guard {
                                          const Need& need) const;
 
  private:
+  // True if this node checks the caller whatever the cluster state says.
+  [[nodiscard]] bool NeedsName(const CallState& state) const;
   [[nodiscard]] bool IsEnforced(const CallState& state) const;
   // Authorizes against the call's view, and logs a rejection.
   [[nodiscard]] absl::Status CheckCaller(CallState* state,

@@ -64,7 +64,8 @@ class GuardedService : public Service {
       : guard_(guard), inner_(inner), from_(from) {}
 
   void Dispatch(const CallContext& call, const AnyRpc& rpc) override {
-    if (std::is_same_v<Service, KeyValueService> && guard_->IsIdle()) {
+    if (std::is_same_v<Service, KeyValueService> && guard_->IsIdle() &&
+        (call.caller == nullptr || !IsAlwaysChecked(*call.caller))) {
       inner_->Dispatch(call, rpc);
       return;
     }

@@ -46,7 +46,8 @@ absl::Status RunUserList(Context& context) {
     context.Print(table, json, "users");
     if (!access.names_required) {
       context.Remark(
-          "until `kvctl auth enable`, nodes on loopback or with --insecure serve anybody");
+          "until `kvctl auth enable`, nodes on loopback or with --insecure also serve callers "
+          "without a token or certificate");
     }
   });
 }
