@@ -1,6 +1,6 @@
 quorate_library(quorate_common
-  SOURCES address.cc burst.cc clock.cc encoding.cc event_loop.cc lent_thread.cc random.cc routing_key.cc
-          step_pump.cc text_parsing.cc
+  SOURCES address.cc burst.cc clock.cc encoding.cc event_loop.cc lent_thread.cc local_accounts.cc random.cc
+          routing_key.cc step_pump.cc text_parsing.cc
   DEPENDS absl::flat_hash_map absl::btree absl::any_invocable absl::inlined_vector absl::status
           absl::statusor absl::strings PkgConfig::XXHASH fmt::fmt Threads::Threads)
 quorate_hot(quorate_common)

@@ -23,6 +23,7 @@
 #include "absl/synchronization/mutex.h"
 #include "common/event_loop.h"
 #include "common/grpc_log.h"
+#include "common/local_accounts.h"
 #include "common/random.h"
 #include "common/status_macros.h"
 #include "server/cluster/state/access.h"
@@ -301,7 +302,8 @@ class Process {
   AuditFiles audit_;
   EventLoop reclaimer_;
   std::unique_ptr<NodeTls> tls_;
-  GrpcCompletionLoop grpc_;  // for clients and peers
+  std::unique_ptr<LocalAccounts> accounts_;  // null if a caller's account does not matter
+  GrpcCompletionLoop grpc_;                  // for clients and peers
   std::unique_ptr<GrpcPeerTransport> peers_;
   std::unique_ptr<Node> node_;
   std::vector<std::unique_ptr<Front>> fronts_;
@@ -314,11 +316,15 @@ absl::Status Process::Start() {
   const Clock* clock = runtime_.runtime().clock;
   ASSIGN_OR_RETURN(tls_, NodeTls::Open(options_.tls.value_or(TlsMode::kOff), options_.tls_paths,
                                        clock, runtime_.runtime().metrics.get()));
+  if (!options_.insecure && !options_.requires_auth) {
+    ASSIGN_OR_RETURN(accounts_, LocalAccounts::Open(options_.allowed_accounts));
+  }
   RETURN_IF_ERROR(options_.audit_dir.empty() ? absl::OkStatus() : audit_.Prepare());
   ASSIGN_OR_RETURN(peers_, GrpcPeerTransport::Start({.listen = options_.peer_listen,
                                                      .connections_max = connections_.peers,
                                                      .loop = &grpc_,
                                                      .tls = tls_.get(),
+                                                     .accounts = accounts_.get(),
                                                      .metrics = runtime_.runtime().metrics},
                                                     clock));
   runtime_.SetNetwork(peers_.get());
@@ -366,8 +372,9 @@ absl::StatusOr<std::unique_ptr<HttpDataServer>> Process::ListenForHttpData() {
     return nullptr;
   }
   const HttpConnectionLimits limits = HttpDataLimits(options_, connections_.clients);
-  ASSIGN_OR_RETURN(auto server, HttpDataServer::Listen(options_.http_data, limits,
-                                                       runtime_.runtime().clock, tls_.get()));
+  ASSIGN_OR_RETURN(auto server,
+                   HttpDataServer::Listen(options_.http_data, limits, runtime_.runtime().clock,
+                                          tls_.get(), accounts_.get()));
   connections_.clients = std::max<size_t>(connections_.clients - limits.connections_max, 1);
   LogInfo("kvd/http_data",
           {{"listen", options_.http_data}, {"connections_max", limits.connections_max}});
@@ -385,7 +392,8 @@ absl::StatusOr<std::unique_ptr<resp::Server>> Process::ListenForRedis() {
                                .threads = size_.grpc_threads,
                                .connections_max = connections_.redis,
                                .client_timeout = options_.slow_reader_timeout,
-                               .tls = tls_.get()});
+                               .tls = tls_.get(),
+                               .accounts = accounts_.get()});
 }
 
 resp::PortOptions Process::RedisPortOptions() {
@@ -403,7 +411,8 @@ resp::PortOptions Process::RedisPortOptions() {
 }
 
 GrpcServerOptions Process::ClientPortOptions() {
-  GrpcServerOptions options{.listen = options_.listen, .loop = &grpc_, .tls = tls_.get()};
+  GrpcServerOptions options{
+      .listen = options_.listen, .loop = &grpc_, .tls = tls_.get(), .accounts = accounts_.get()};
   // Authentication needs this mode, which does not change while the node runs.
   options.authenticates_first = options_.tls == TlsMode::kRequire;
   options.watches = node_->watch_service();

@@ -14,12 +14,13 @@ foreach(template quorate.service.in quorate-backup.service.in quorate-backup.tim
     @ONLY NO_SOURCE_PERMISSIONS)
 endforeach()
 
-# The sample as configuration, with the folder that the unit provides.
+# The sample as configuration, with the folder that the unit provides and the account of the backup unit.
 file(READ ${source}/deploy/kvd.toml config)
 string(REPLACE "#data-dir = \"DIR\"" "data-dir = \"/var/lib/quorate\"" filled "${config}")
 if(filled STREQUAL config)
   message(FATAL_ERROR "deploy/kvd.toml has no line for data-dir any more")
 endif()
+string(REPLACE "#allow-account = [\"NAME\"]" "allow-account = [\"quorate-backup\"]" filled "${filled}")
 file(MAKE_DIRECTORY ${server}/etc/quorate)
 file(WRITE ${server}/etc/quorate/kvd.toml "${filled}")
 # It may get the keys for S3. systemd reads it as root.

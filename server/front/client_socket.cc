@@ -9,6 +9,7 @@
 
 #include <cerrno>
 
+#include "common/local_accounts.h"
 #include "server/front/credentials.h"
 #include "server/runtime/tls/node_tls.h"
 
@@ -33,9 +34,11 @@ std::string PeerName(const char* protocol, int descriptor) {
 
 }  // namespace
 
-ClientSocket::ClientSocket(int descriptor, const char* protocol, const char* option, NodeTls* tls)
+ClientSocket::ClientSocket(int descriptor, const char* protocol, const char* option, NodeTls* tls,
+                           const LocalAccounts* accounts)
     : descriptor_(descriptor),
       peer_(PeerName(protocol, descriptor)),
+      is_other_account_(accounts != nullptr && !accounts->Admits(descriptor)),
       option_(option),
       node_tls_(tls),
       knows_kind_(ModeOf(tls) == TlsMode::kOff) {
@@ -84,7 +87,8 @@ void ClientSocket::AbandonOutput() {
 Credentials ClientSocket::credentials() const {
   return {.address = peer_,
           .has_tls = tls_ != nullptr,
-          .certificate_name = tls_ == nullptr ? "" : tls_->ClientName()};
+          .certificate_name = tls_ == nullptr ? "" : tls_->ClientName(),
+          .is_other_account = is_other_account_};
 }
 
 bool ClientSocket::LacksTls() const {

@@ -10,6 +10,7 @@
 
 namespace quorate {
 
+class LocalAccounts;
 class NodeTls;
 class TlsSocket;
 struct Credentials;
@@ -19,8 +20,10 @@ struct Credentials;
 class ClientSocket {
  public:
   // It owns `descriptor`, which must be non-blocking. `protocol` names the client in logs, and
-  // `option` names the port in metrics. `tls` outlives it, and null means plaintext.
-  ClientSocket(int descriptor, const char* protocol, const char* option, NodeTls* tls);
+  // `option` names the port in metrics. `tls` outlives it, and null means plaintext. Null
+  // `accounts` admit every account.
+  ClientSocket(int descriptor, const char* protocol, const char* option, NodeTls* tls,
+               const LocalAccounts* accounts);
   ~ClientSocket();
   ClientSocket(const ClientSocket&) = delete;
   ClientSocket& operator=(const ClientSocket&) = delete;
@@ -46,6 +49,7 @@ class ClientSocket {
  private:
   const int descriptor_;
   const std::string peer_;
+  const bool is_other_account_;
   const char* const option_;
   NodeTls* const node_tls_;
   bool knows_kind_;                 // TLS or plaintext has been detected

@@ -7,6 +7,7 @@
 #include "common/tls/token.h"
 #include "internal/v1/caller.pb.h"
 #include "proto/regions.h"
+#include "server/cluster/state/authorize.h"
 
 namespace quorate {
 
@@ -17,6 +18,9 @@ std::shared_ptr<const internal::v1::Caller> CallerOf(Credentials credentials) {
   caller->set_address(std::move(credentials.address));
   caller->set_plaintext(!credentials.has_tls);
   caller->set_certificate_name(credentials.certificate_name.substr(0, kNameBytesMax));
+  if (credentials.is_other_account && credentials.certificate_name.empty()) {
+    caller->set_certificate_name(kOtherAccount);
+  }
   caller->set_region(std::string(IsRegionWord(credentials.region) ? credentials.region : ""));
   caller->set_has_token(credentials.authorization.has_value());
   const std::string_view header = credentials.authorization.value_or("");

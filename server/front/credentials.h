@@ -17,6 +17,7 @@ struct Credentials {
   std::string certificate_name{};                   // empty without a certificate
   std::optional<std::string_view> authorization{};  // the Authorization header
   std::string_view region{};                        // Caller.region
+  bool is_other_account = false;                    // the port's LocalAccounts do not admit it
 };
 
 // The Caller keeps only a token's hash and user name, never the token.

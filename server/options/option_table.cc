@@ -1,8 +1,10 @@
 #include "server/options/option_table.h"
 
 #include <fmt/format.h>
+#include <pwd.h>
 
 #include <algorithm>
+#include <array>
 #include <cctype>
 #include <chrono>
 
@@ -33,6 +35,18 @@ Problem AddPeerAddress(const std::string& value, KvdOptions* options) {
     return fmt::format("'{}' is not ID=HOST:PORT, such as 2=10.0.0.2:7402", value);
   }
   return SetAddress(value.substr(equals + 1), &options->peer_addresses[NodeId(id)]);
+}
+
+Problem AddAccount(const std::string& value, KvdOptions* options) {
+  passwd entry{};
+  passwd* found = nullptr;
+  std::array<char, 16384> texts{};
+  getpwnam_r(value.c_str(), &entry, texts.data(), texts.size(), &found);
+  if (found == nullptr && !SetNumber<uid_t>(value, 0, UINT32_MAX - 1, &entry.pw_uid).empty()) {
+    return fmt::format("'{}' is neither an account of this machine nor a user id", value);
+  }
+  options->allowed_accounts.push_back(entry.pw_uid);
+  return "";
 }
 
 Problem SetResp(const std::string& value, KvdOptions* options) {
@@ -110,9 +124,16 @@ std::vector<OptionSpec> AddressOptions() {
       {"peer-address", "ID=HOST:PORT", "",
        "Override the peer address that node ID advertises, for tests or NAT. May be repeated.",
        AddPeerAddress, true},
+      {"allow-account", "NAME", "only kvd's own and root",
+       "Also serve this local account, or user id, without a token or certificate. It can then "
+       "read "
+       "and write everything until `kvctl auth enable`. May be repeated.",
+       AddAccount, true},
       {"insecure", "", "",
-       "Allow unauthenticated access on non-loopback addresses: until `kvctl auth enable`, anyone "
-       "who can connect can read and write everything. Without this flag, such addresses need "
+       "Serve every local account, and other machines, without authentication: until `kvctl auth "
+       "enable`, anyone "
+       "who can connect can read and write everything. Without this flag, addresses beyond "
+       "loopback need "
        "--tls require, and clients must authenticate.",
        [](const auto&, auto* options) {
          options->insecure = true;

@@ -2,6 +2,8 @@
 #ifndef SERVER_OPTIONS_OPTION_TABLE_H_
 #define SERVER_OPTIONS_OPTION_TABLE_H_
 
+#include <sys/types.h>
+
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
@@ -58,6 +60,7 @@ struct KvdOptions {
   std::string log_file;
   uint32_t slow_request_ms = 500;
   std::string audit_dir;  // empty: in data_dir
+  std::vector<uid_t> allowed_accounts;
   bool insecure = false;
   // Clients must authenticate, because a port is exposed beyond loopback without --insecure.
   bool requires_auth = false;

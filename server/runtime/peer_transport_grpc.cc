@@ -38,6 +38,7 @@ absl::StatusOr<std::unique_ptr<GrpcPort>> ListenForPeers(const GrpcPeerTransport
                              .option = "peer-listen",
                              .connections_max = options.connections_max,
                              .tls = options.tls,
+                             .accounts = options.accounts,
                              .needs_certificate = true});
   };
   if (const auto [host, port] = HostAndPortOf(options.listen); host == "0.0.0.0" || host == "::") {

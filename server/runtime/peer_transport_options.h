@@ -12,6 +12,7 @@
 namespace quorate {
 
 class GrpcCompletionLoop;
+class LocalAccounts;
 class NodeTls;
 
 struct GrpcPeerTransportOptions {
@@ -38,6 +39,8 @@ struct GrpcPeerTransportOptions {
   GrpcCompletionLoop* loop = nullptr;
   // Outlives the transport. Null means plaintext. With TLS, both ends need node certificates.
   NodeTls* tls = nullptr;
+  // Outlives the transport. Only these may connect in plaintext. Null admits every account.
+  const LocalAccounts* accounts = nullptr;
   std::shared_ptr<MetricsRegistry> metrics = std::make_shared<MetricsRegistry>();
 };
 

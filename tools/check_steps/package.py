@@ -181,8 +181,10 @@ def check_run(version):
     with open(config, encoding="utf-8") as file:
         if '\ndata-dir = "/var/lib/quorate"\n' not in file.read():
             fail("the configuration does not name the folder that the unit provides")
+    if '\nallow-account = ["quorate-backup"]\n' not in unpacked_text("etc/quorate/kvd.toml"):
+        fail("the configuration does not admit the account of the backup unit")
     with contextlib.closing(cluster.Cluster(nodes=1)) as one:
-        one.nodes[0].start("--config", config)
+        one.nodes[0].start("--config", config, "--allow-account", "0")  # only installing creates that account
         one.nodes[0].wait_up()
         for words in (("init",), ("keyspace", "create", "k", "--replicas", "1"),
                       ("put", "k", "a", "b"), ("get", "k", "a")):

@@ -37,14 +37,19 @@ absl::StatusOr<std::string_view> NameByToken(const kv::v1::Access& access,
 
 absl::StatusOr<std::string_view> NameOfCaller(const kv::v1::Access& access,
                                               const internal::v1::Caller& caller) {
+  const std::string& name = caller.certificate_name();
+  if (name == kOtherAccount && !caller.has_token() && !access.names_required()) {
+    return NoName(
+        "without a token or certificate, this node serves only its own account and root: admit "
+        "yours with `kvd --allow-account NAME`");
+  }
   if (caller.plaintext()) {
     return NoName("authentication required: credentials are accepted only over TLS");
   }
   if (caller.has_token()) {
     return NameByToken(access, caller);
   }
-  const std::string& name = caller.certificate_name();
-  if (name.empty()) {
+  if (name.empty() || name == kOtherAccount) {
     return NoName("authentication required: present a client certificate or a token");
   }
   if (name == kAdminName || FindUser(access, name) != nullptr) {

@@ -11,6 +11,10 @@
 
 namespace quorate {
 
+// Takes the place of a certificate's name for a caller that has none, and whose account on this
+// machine is not admitted (common/local_accounts.h). Only a token gets it served.
+inline constexpr char kOtherAccount[] = "(another account)";
+
 // The permission that a call requires.
 struct Need {
   // If unspecified, any authenticated user is allowed.
@@ -22,8 +26,8 @@ struct Need {
 };
 
 // Returns true if the caller is authorized even while authentication is off, because it presents a
-// certificate or one of Quorate's tokens. Other passwords do not count: a Redis client must send
-// one to name its keyspace, and an HTTP proxy may pass on its own.
+// certificate or one of Quorate's tokens, or is kOtherAccount. Other passwords do not count: a
+// Redis client must send one to name its keyspace, and an HTTP proxy may pass on its own.
 [[nodiscard]] inline bool IsAlwaysChecked(const internal::v1::Caller& caller) {
   return !caller.certificate_name().empty() || !caller.token_user().empty();
 }

@@ -46,7 +46,8 @@ std::optional<MonotonicTime> ExplicitDeadline(const grpc::ServerContext& server_
   return now + *left;
 }
 
-std::shared_ptr<const internal::v1::Caller> CallerOf(const grpc::ServerContext& server_context) {
+std::shared_ptr<const internal::v1::Caller> CallerOf(const grpc::ServerContext& server_context,
+                                                     const GrpcPort* port) {
   const auto property = [auth = server_context.auth_context()](const char* name) {
     const std::vector<grpc::string_ref> values = auth->FindPropertyValues(name);
     return values.size() == 1 ? std::string(values[0].begin(), values[0].end()) : "";
@@ -54,6 +55,7 @@ std::shared_ptr<const internal::v1::Caller> CallerOf(const grpc::ServerContext& 
   Credentials credentials{.address = server_context.peer(),
                           .has_tls = property(GRPC_TRANSPORT_SECURITY_TYPE_PROPERTY_NAME) ==
                                      GRPC_SSL_TRANSPORT_SECURITY_TYPE};
+  credentials.is_other_account = port != nullptr && port->IsOtherAccount(credentials.address);
   if (credentials.has_tls) {
     credentials.certificate_name = CertificateNameOf(server_context);
   }

@@ -11,6 +11,8 @@
 
 namespace quorate {
 
+class GrpcPort;
+
 // Returns the earlier of the gRPC deadline and header.timeout_ms, or nullopt if neither is set. The
 // gRPC deadline is shortened a little, so that the client still receives the response, which says
 // whether a write may have happened.
@@ -18,8 +20,9 @@ std::optional<MonotonicTime> ExplicitDeadline(const grpc::ServerContext& server_
                                               const kv::v1::RequestHeader* header,
                                               MonotonicTime now);
 
+// `port` accepted the call's connection. If it is null, the caller's account is not checked.
 [[nodiscard]] std::shared_ptr<const internal::v1::Caller> CallerOf(
-    const grpc::ServerContext& server_context);
+    const grpc::ServerContext& server_context, const GrpcPort* port);
 
 // Cancels a call whose client is not reading with RESOURCE_EXHAUSTED, and drops the unsent data.
 // The status bypasses flow control, but carries no ErrorDetail.

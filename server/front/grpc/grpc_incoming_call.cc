@@ -74,7 +74,7 @@ void GrpcIncomingCall::Proceed(bool ok) {
     return;
   }
   AcceptNext();
-  caller_ = CallerOf(server_context_);
+  caller_ = CallerOf(server_context_, called_->port);
   if (const absl::Status status = called_->Authenticate(caller_, request_entry_); !status.ok()) {
     Refuse(status);
     return;

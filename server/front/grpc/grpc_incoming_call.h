@@ -19,6 +19,8 @@
 
 namespace quorate {
 
+class GrpcPort;
+
 // Registers the methods of a service. With `authenticates_first` all are streams, which is the same
 // on the wire: gRPC buffers a whole unary request before it shows who has sent it. A stream costs
 // one more queue event, so unary methods otherwise stay unary.
@@ -53,6 +55,7 @@ struct GrpcMethod {
   GrpcService* service = nullptr;
   const google::protobuf::MethodDescriptor* descriptor = nullptr;
   KeyValueService* authenticator = nullptr;  // null: anybody may call it
+  const GrpcPort* port = nullptr;            // null: every account may
   EntryMethod entry{};
 
   [[nodiscard]] bool IsUnary() const { return service->IsUnary(*descriptor); }

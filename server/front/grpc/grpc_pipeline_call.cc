@@ -115,7 +115,7 @@ void GrpcPipelineCall::OnAccepted(bool ok) {
     return;
   }
   Accept(pipelines_, environment_);
-  caller_ = CallerOf(server_context_);
+  caller_ = CallerOf(server_context_, pipelines_->methods_.pipeline.port);
   if (const absl::Status status =
           pipelines_->methods_.pipeline.Authenticate(caller_, environment_.entry);
       !status.ok()) {

@@ -115,6 +115,7 @@ class GrpcServerImpl final : public GrpcServer {
     *method = {.service = service,
                .descriptor = service->descriptor().FindMethodByName(name),
                .authenticator = services_.key_value,
+               .port = port_.get(),
                .entry = {.metrics = entry_->metrics().MethodOf(name)}};
   }
 
@@ -216,7 +217,8 @@ absl::Status GrpcServerImpl::Listen() {
   ASSIGN_OR_RETURN(port_, GrpcPort::Listen({.address = options_.listen,
                                             .option = "listen",
                                             .connections_max = options_.connections_max,
-                                            .tls = options_.tls}));
+                                            .tls = options_.tls,
+                                            .accounts = options_.accounts}));
   grpc::ServerBuilder builder;
   Configure(builder, options_);
   port_->AddTo(builder);

@@ -15,6 +15,7 @@
 namespace quorate {
 
 class GrpcCompletionLoop;
+class LocalAccounts;
 class NodeTls;
 
 inline constexpr Duration kCrowdedReaderTimeout = std::chrono::seconds(2);
@@ -29,6 +30,8 @@ struct GrpcServerOptions {
   GrpcCompletionLoop* loop = nullptr;
   // Must outlive the server. Null means plaintext.
   NodeTls* tls = nullptr;
+  // Outlives the server. Other accounts need a credential. Null admits every account.
+  const LocalAccounts* accounts = nullptr;
   // Checks a caller's identity before its request is read. Otherwise a single call is cheaper, and
   // its identity is checked afterwards.
   bool authenticates_first = true;

@@ -21,7 +21,7 @@ static_assert(kBufferBytes >= TlsSocket::kRecordBytesMax);
 
 HttpConnection::HttpConnection(int descriptor, const Clock* clock,
                                std::function<HttpTimeouts()> timeouts, HttpPort port)
-    : socket_(descriptor, "http", port.option, port.tls),
+    : socket_(descriptor, "http", port.option, port.tls, port.accounts),
       clock_(clock),
       timeouts_(std::move(timeouts)) {}
 

@@ -35,6 +35,8 @@ struct HttpPort {
   const char* option = "";
   // Must outlive the port. Null means plaintext.
   NodeTls* tls = nullptr;
+  // Outlives the port. Other accounts need a credential. Null admits every account.
+  const LocalAccounts* accounts = nullptr;
 };
 
 // Buffered I/O with timeouts on one HTTP connection. It closes its descriptor. HttpConnections owns

@@ -425,9 +425,11 @@ class HttpDataServerImpl final : public HttpDataServer {
 
 absl::StatusOr<std::unique_ptr<HttpDataServer>> HttpDataServer::Listen(
     const std::string& address, const HttpConnectionLimits& limits, const Clock* clock,
-    NodeTls* tls) {
-  ASSIGN_OR_RETURN(auto connections, HttpConnections::Listen(address, limits, clock,
-                                                             {.option = "http-data", .tls = tls}));
+    NodeTls* tls, const LocalAccounts* accounts) {
+  ASSIGN_OR_RETURN(
+      auto connections,
+      HttpConnections::Listen(address, limits, clock,
+                              {.option = "http-data", .tls = tls, .accounts = accounts}));
   return std::make_unique<HttpDataServerImpl>(std::move(connections), address, limits.threads,
                                               clock);
 }

@@ -18,11 +18,10 @@ namespace quorate {
 class HttpDataServer : public Front {
  public:
   // Listens on host:port; port 0 takes a free one. Connections wait until Start. Fails with the
-  // address in the message when it is taken. `clock` and `tls` outlive the server.
-  static absl::StatusOr<std::unique_ptr<HttpDataServer>> Listen(const std::string& address,
-                                                                const HttpConnectionLimits& limits,
-                                                                const Clock* clock,
-                                                                NodeTls* tls = nullptr);
+  // address in the message when it is taken. The pointers outlive the server; see HttpPort.
+  static absl::StatusOr<std::unique_ptr<HttpDataServer>> Listen(
+      const std::string& address, const HttpConnectionLimits& limits, const Clock* clock,
+      NodeTls* tls = nullptr, const LocalAccounts* accounts = nullptr);
 
   // Call it once. The arguments must outlive the server. Without `watches`, watches get status 501.
   virtual void Start(KeyValueService* service, WatchService* watches, RequestEntry* entry) = 0;

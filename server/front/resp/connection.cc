@@ -26,7 +26,9 @@ bool MustWait() { return errno == EAGAIN || errno == EINTR; }
 }  // namespace
 
 Connection::Connection(const Context* context, uint64_t key, int descriptor)
-    : context_(context), key_(key), socket_(descriptor, "resp", "resp", context->tls) {
+    : context_(context),
+      key_(key),
+      socket_(descriptor, "resp", "resp", context->tls, context->accounts) {
   const auto set = [descriptor](int level, int option, int value) {
     setsockopt(descriptor, level, option, &value, sizeof(value));
   };

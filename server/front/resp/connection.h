@@ -24,7 +24,8 @@ class Connection {
   struct Context {
     Port* port = nullptr;
     SocketLoop* loop = nullptr;
-    NodeTls* tls = nullptr;  // null: plaintext
+    NodeTls* tls = nullptr;                   // null: plaintext
+    const LocalAccounts* accounts = nullptr;  // null: every account
     // The time to authenticate, and to read the replies of a connection that is ending.
     Duration client_timeout{};
     std::function<void(uint64_t key)> closed{};  // it destroys the connection later

@@ -26,6 +26,7 @@ class ConnectionLoop {
       : context_{.port = port,
                  .loop = &loop_,
                  .tls = options.tls,
+                 .accounts = options.accounts,
                  .client_timeout = options.client_timeout,
                  .closed = [this](uint64_t key) { loop_.Post([this, key] { Remove(key); }); }},
         loop_("resp_" + std::to_string(number), &port->clock(),

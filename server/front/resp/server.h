@@ -6,6 +6,7 @@
 #include <string>
 
 #include "absl/status/statusor.h"
+#include "common/local_accounts.h"
 #include "server/front/front.h"
 #include "server/front/resp/port.h"
 #include "server/runtime/tls/node_tls.h"
@@ -18,6 +19,7 @@ struct ServerOptions {
   size_t connections_max = 10'000;
   Duration client_timeout = std::chrono::seconds(30);  // see Connection
   NodeTls* tls = nullptr;                              // it outlives the server
+  const LocalAccounts* accounts = nullptr;             // likewise; null admits every account
 };
 
 // The Redis port (docs/using/redis.md). It deals its connections out to a few SocketLoops. Drain

@@ -2,10 +2,17 @@
 
 #include <grpc/grpc_security.h>
 #include <grpcpp/security/server_credentials.h>
+#include <netdb.h>
+#include <sys/socket.h>
 #include <unistd.h>
 
+#include <bit>
+
+#include "common/local_accounts.h"
 #include "common/status_macros.h"
 #include "common/tls/grpc_exit.h"
+#include "fmt/format.h"
+#include "server/runtime/log.h"
 #include "server/runtime/tls/node_tls.h"
 
 namespace quorate {
@@ -57,6 +64,32 @@ class FreshCredentials final : public grpc::ServerCredentials {
   std::shared_ptr<const NodeKeys> given_;
 };
 
+// Returns "127.0.0.1:5000" or "::1:5000", or nothing if the connection was reset.
+std::string AddressOfOtherEnd(int descriptor) {
+  sockaddr_storage storage{};
+  auto* const address = reinterpret_cast<sockaddr*>(&storage);
+  socklen_t size = sizeof(storage);
+  char host[NI_MAXHOST];
+  char port[NI_MAXSERV];
+  if (getpeername(descriptor, address, &size) != 0 ||
+      getnameinfo(address, size, host, sizeof(host), port, sizeof(port),
+                  NI_NUMERICHOST | NI_NUMERICSERV) != 0) {
+    return "";
+  }
+  return fmt::format("{}:{}", static_cast<const char*>(host), static_cast<const char*>(port));
+}
+
+// Converts gRPC's "ipv4:127.0.0.1:5000" or "ipv6:%5B::1%5D:5000" to that form.
+std::string AddressInPeerUri(std::string_view peer) {
+  std::string address(peer.substr(peer.find(':') + 1));
+  for (const std::string_view bracket : {"%5B", "%5D", "[", "]"}) {
+    if (const size_t at = address.find(bracket); at != std::string::npos) {
+      address.erase(at, bracket.size());
+    }
+  }
+  return address;
+}
+
 }  // namespace
 
 absl::StatusOr<std::unique_ptr<GrpcPort>> GrpcPort::Listen(const GrpcPortOptions& options) {
@@ -84,7 +117,7 @@ void GrpcPort::AddTo(grpc::ServerBuilder& builder) {
 void GrpcPort::Start() {
   const auto take = [this](int listener, int descriptor) {
     ExternalAcceptor* const entrance = AcceptorFor(descriptor);
-    if (entrance == nullptr) {
+    if (entrance == nullptr || !CheckAccount(descriptor, entrance == plaintext_.get())) {
       close(descriptor);
       return;
     }
@@ -106,6 +139,44 @@ GrpcPort::ExternalAcceptor* GrpcPort::AcceptorFor(int descriptor) {
   }
   options_.tls->Count(options_.option, opening);
   return opening == Opening::kTls ? tls_.get() : plaintext_.get();
+}
+
+bool GrpcPort::CheckAccount(int descriptor, bool is_plaintext) {
+  if (options_.accounts == nullptr || (options_.needs_certificate && !is_plaintext)) {
+    return true;
+  }
+  const bool is_admitted = options_.accounts->Admits(descriptor);
+  const uint64_t others = is_admitted ? 0 : ++other_accounts_;
+  std::string address = AddressOfOtherEnd(descriptor);
+  if (options_.needs_certificate) {
+    if (std::has_single_bit(others)) {  // ever more rarely, or a flood would fill the log
+      LogWarning("peer/account_refused",
+                 {{"from", address},
+                  {"connections", others},
+                  {"fix", "if it is a node, name its account with --allow-account"}});
+    }
+    return is_admitted;
+  }
+  // Without its address, a connection could pass for an earlier one from the same port.
+  if (address.empty()) {
+    return false;
+  }
+  const MutexLock lock(&mutex_);
+  if (is_admitted) {
+    admitted_.insert(std::move(address));
+  } else {
+    admitted_.erase(address);
+  }
+  return true;
+}
+
+bool GrpcPort::IsOtherAccount(std::string_view peer) const {
+  if (other_accounts_.load() == 0) {
+    return false;
+  }
+  const std::string address = AddressInPeerUri(peer);
+  const MutexLock lock(&mutex_);
+  return !admitted_.contains(address);
 }
 
 // Avoids gRPC's own property, which has only the first of several common names.

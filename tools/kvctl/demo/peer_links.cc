@@ -56,7 +56,8 @@ void PeerLinks::Accept(const Listener& listener) {
   address.sin_family = AF_INET;
   address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
   address.sin_port = htons(node(listener.to).peer_port);
-  if (caller < 0 || connect(callee, reinterpret_cast<sockaddr*>(&address), sizeof(address)) != 0) {
+  if (caller < 0 || !accounts_.ok() || !(*accounts_)->Admits(caller) ||
+      connect(callee, reinterpret_cast<sockaddr*>(&address), sizeof(address)) != 0) {
     close(caller);
     close(callee);
     return;

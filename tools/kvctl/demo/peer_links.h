@@ -8,11 +8,13 @@
 #include <cstdint>
 #include <deque>
 #include <list>
+#include <memory>
 #include <string>
 #include <thread>
 #include <utility>
 #include <vector>
 
+#include "common/local_accounts.h"
 #include "tools/kvctl/demo/demo_cluster.h"
 
 namespace quorate::kvctl {
@@ -72,6 +74,8 @@ class PeerLinks {
   [[nodiscard]] bool Relay(Connection* connection, size_t side, bool readable);
 
   const bool has_regions_;
+  // The nodes take a relayed connection for one of this account, so the relay must check it.
+  const absl::StatusOr<std::unique_ptr<LocalAccounts>> accounts_ = LocalAccounts::Open({});
   std::array<Node, kDemoNodesMax> nodes_;
   std::vector<Listener> listeners_;
   std::list<Connection> connections_;  // only for the thread
