@@ -48,7 +48,7 @@ absl::Status RunKeyspaceDrop(Context& context, client::Client* client, const Dro
           ? "Its data is not kept; `kvctl cluster set --keep-dropped` allows undoing later drops."
           : fmt::format(
                 "Its data stays for {0}, unless the space is needed. `kvctl keyspace undrop "
-                "{1}` brings it back, and `kvctl keyspace purge {1}` erases it now.",
+                "{1}` brings it back, and `kvctl keyspace purge {1}` deletes it for good.",
                 DurationText(keep_ms), flags.name));
   return absl::OkStatus();
 }
@@ -98,8 +98,9 @@ void AddKeyspaceDropCommands(Command& keyspace) {
   undrop.Flag("--dry-run", &flags.dry_run, "only show whether it can be done");
   undrop.examples = {{"kvctl keyspace undrop orders", "undo the last drop of that name"}};
 
-  Command& purge = keyspace.Add("purge", "Erase a dropped keyspace or an unfinished restore now",
-                                RunKeyspacePurge, flags);
+  Command& purge =
+      keyspace.Add("purge", "Delete a dropped keyspace or an unfinished restore for good",
+                   RunKeyspacePurge, flags);
   purge.Argument("NAME", &flags.name, "NAME for all of that name, or NAME~ID for one");
   purge.Flag("--accept-loss", &flags.accept_loss,
              "do not wait for its transactions, which may stay half applied in other keyspaces");
