@@ -203,6 +203,18 @@ class BackupTest(ClusterTest):
                 self.assertRegex(self.kvctl("restore", self.store, code=REFUSED).errors, "--at")
                 self.assertEqual((self.visible(), self.hidden()), ([], {}))
 
+    def test_pruning_keeps_the_last_sound_backup(self):
+        self.start(1)
+        self.cluster.create_keyspace("orders", "--partitions", "1")
+        self.kvctl("put", "orders", "k", "v")
+        oldest, sound, altered = (self.kvctl("backup", "create", self.store).json()["backup"] for _ in range(3))
+        file, = pathlib.Path(self.store, altered).glob("records-*")
+        file.write_bytes(bytes(byte ^ 1 for byte in file.read_bytes()))
+        pruned = self.kvctl("backup", "prune", self.store, "--keep", "1")
+        self.assertEqual([each["backup"] for each in pruned.json()["backups"]], [oldest])
+        self.assertIn(file.name, pruned.errors)
+        self.kvctl("restore", self.store, "--as", "copy", "--at", sound)
+
     def test_a_nested_manifest_is_refused_within_bounded_memory(self):
         folder = pathlib.Path(self.new_cluster(1).folder, "20260101T000000.000Z-00000000")
         folder.mkdir()

@@ -91,7 +91,7 @@ absl::Status RunBackupCreate(Context& context, BackupRun& run, const BackupFlags
   return CheckComplete(MissingIn(manifest), "the backup");
 }
 
-void PrintFollowed(Context& context, const Snapshot& snapshot) {
+void PrintChanges(Context& context, const Snapshot& snapshot) {
   uint64_t records = 0;
   for (const SavedKeyspace& keyspace : snapshot.manifest.keyspaces()) {
     for (const SavedFile& file : keyspace.files()) {
@@ -111,6 +111,15 @@ void PrintFollowed(Context& context, const Snapshot& snapshot) {
                               MissingIn(snapshot.manifest).empty() ? "" : ", incomplete"));
   }
   std::fflush(stdout);
+}
+
+void PrintFollowed(Context& context, BackupRun& run, const BackupWriter::Saved& saved) {
+  if (saved.changed) {
+    PrintChanges(context, saved.snapshot);
+  }
+  if (const Missing missing = MissingIn(saved.snapshot.manifest); !missing.empty()) {
+    run.Notify("incomplete", "the snapshot lacks " + MissingText(missing));
+  }
 }
 
 void PruneBehind(BackupRun& run, Retention retention, const Manifest& source) {
@@ -159,15 +168,19 @@ absl::Status RunBackupFollow(Context& context, BackupRun& run, const BackupFlags
       continue;
     }
     failures = 0;
-    const Snapshot& snapshot = saved->snapshot;
-    if (saved->changed) {
-      PrintFollowed(context, snapshot);
-    }
-    if (const Missing missing = MissingIn(snapshot.manifest); !missing.empty()) {
-      run.Notify("incomplete", "the snapshot lacks " + MissingText(missing));
-    }
-    if (std::exchange(backup, snapshot.backup) != snapshot.backup && retention.ok()) {
-      PruneBehind(run, *retention, writer.source());
+    PrintFollowed(context, run, *saved);
+    if (std::exchange(backup, saved->snapshot.backup) != saved->snapshot.backup && retention.ok()) {
+      // Pruning reads whole backups, which may take longer than the replicas keep changes.
+      Retention following = *retention;
+      following.meanwhile = [&] {
+        if (link->Now() >= next) {
+          if (const auto later = writer.Save(); later.ok()) {
+            PrintFollowed(context, run, *later);
+          }
+          next = link->Now() + *interval;
+        }
+      };
+      PruneBehind(run, following, writer.source());
     }
   }
 }

@@ -30,8 +30,8 @@ bool Supersedes(const Manifest& newer, const Manifest& older, const SavedKeyspac
 // Takes the backups from the newest to the oldest. It reads only those that justify a deletion.
 class Pruner {
  public:
-  Pruner(FileStore* store, size_t keep, absl::Time keep_from)
-      : store_(*store), keep_(keep), keep_from_(keep_from) {}
+  Pruner(FileStore* store, const Retention* retention, absl::Time keep_from, PrunePlan* plan)
+      : store_(*store), retention_(*retention), keep_from_(keep_from), plan_(*plan) {}
 
   // `backup` must outlive this. The result is valid only while status() is OK.
   bool IsReplaced(const Summary& backup) {
@@ -83,15 +83,15 @@ class Pruner {
       return Check(then.status) && !then.name.empty() && then.time() >= backup.time() &&
              Supersedes(then.manifest, backup.manifest, copy) && IsWhole(then.backup, then.name);
     };
-    if (newer.size() < keep_ || std::ranges::none_of(newer, reaches_back)) {
+    if (newer.size() < retention_.keep || std::ranges::none_of(newer, reaches_back)) {
       return false;
     }
     // One must be whole up to its last snapshot. The others count if their full copies are.
     size_t count = 0;
-    for (auto other = newer.begin(); other != newer.end() && count < keep_; ++other) {
+    for (auto other = newer.begin(); other != newer.end() && count < retention_.keep; ++other) {
       count += IsWhole((*other)->backup, count == 0 ? (*other)->name : "") ? 1 : 0;
     }
-    return count == keep_;
+    return count == retention_.keep;
   }
 
   const Summary& AtKeepFrom(const Summary& backup) {
@@ -102,13 +102,14 @@ class Pruner {
     return is_new ? known->second = SummaryAt(store_, backup.backup, keep_from_) : known->second;
   }
 
-  // Returns whether the snapshot's manifests can be read, and its files have their sizes. An empty
-  // name stands for the first snapshot.
+  // Returns whether the snapshot's manifests can be read, and its files have their checksums. An
+  // empty name stands for the first snapshot, of whose files only the sizes are compared.
   bool IsWhole(const std::string& backup, std::string name) {
     const auto [known, is_new] = is_whole_.try_emplace(PathIn(backup, name), false);
     if (!is_new || !status_.ok()) {
       return known->second;
     }
+    const bool reads_files = !name.empty();
     if (name.empty()) {
       const auto listed = ListManifests(store_, backup);
       if (!Check(listed.status()) || listed->manifests.empty()) {
@@ -118,7 +119,23 @@ class Pruner {
     }
     const auto manifest = ReadManifest(store_, backup, name);
     Snapshot snapshot{.backup = backup, .name = name, .manifest = manifest.value_or(Manifest())};
-    return known->second = Check(manifest.status()) && Check(AddEarlierFiles(store_, &snapshot));
+    absl::Status status = manifest.ok() ? AddEarlierFiles(store_, &snapshot) : manifest.status();
+    status = status.ok() && reads_files ? CheckFiles(snapshot) : status;
+    if (absl::IsDataLoss(status)) {
+      plan_.warnings.push_back("older backups stay in place of a damaged one: " +
+                               std::string(status.message()));
+    }
+    return known->second = Check(status);
+  }
+
+  absl::Status CheckFiles(const Snapshot& snapshot) {
+    for (const SavedKeyspace& keyspace : snapshot.manifest.keyspaces()) {
+      for (const SavedFile& file : keyspace.files()) {
+        RETURN_IF_ERROR(GetSavedFile(store_, snapshot.backup, file).status());
+        retention_.meanwhile();
+      }
+    }
+    return absl::OkStatus();
   }
 
   // Damage is an answer, and any other error ends the pruning.
@@ -128,8 +145,9 @@ class Pruner {
   }
 
   FileStore& store_;
-  const size_t keep_;
+  const Retention& retention_;
   const absl::Time keep_from_;
+  PrunePlan& plan_;
   std::vector<const Summary*> kept_;
   std::map<std::string, Summary> at_keep_from_;
   std::map<std::string, bool> is_whole_;
@@ -181,9 +199,10 @@ absl::StatusOr<PrunePlan> PlanPruning(FileStore& store, const Retention& retenti
                    retention.cluster.empty() ? "" : FindCluster(*backups, retention.cluster));
   PrunePlan plan;
   SpareDoubtful(store, now, &*backups, &plan);
-  Pruner pruner(&store, retention.keep,
+  Pruner pruner(&store, &retention,
                 retention.keep_for ? KeepFrom(*backups, *retention.keep_for, now, &plan)
-                                   : absl::InfiniteFuture());
+                                   : absl::InfiniteFuture(),
+                &plan);
   const auto is_meant = [&](const Manifest* manifest) {
     return manifest == nullptr
                ? cluster.empty()

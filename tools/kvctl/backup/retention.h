@@ -2,6 +2,7 @@
 #ifndef TOOLS_KVCTL_BACKUP_RETENTION_H_
 #define TOOLS_KVCTL_BACKUP_RETENTION_H_
 
+#include <functional>
 #include <optional>
 #include <string>
 #include <vector>
@@ -16,6 +17,7 @@ struct Retention {
   std::optional<absl::Duration> keep_for{};  // and all that a restore to that long ago needs
   std::string cluster{};                     // the start of an id; empty: all clusters
   const Manifest* like = nullptr;            // if set, only the backups that HaveSameSource
+  std::function<void()> meanwhile = [] {};   // runs after each file of records that is read
 };
 
 struct PrunePlan {
