@@ -91,6 +91,21 @@ class BackupTest(ClusterTest):
                 self.kvctl("keyspace", "drop", name, "--yes")
         self.assertNotEqual(balances[0], balances[-1])
 
+    def test_a_restore_mixes_moments_only_when_asked(self):
+        self.start(1)
+        for name in ("east", "west"):
+            self.cluster.create_keyspace(name, "--partitions", "1")
+        for names in ((), ("east",)):
+            self.kvctl("transact", "-", stdin=lines_of(
+                {"op": "increment", "keyspace": name, "key": "n", "delta": 1} for name in ("east", "west")))
+            self.kvctl("backup", "create", self.store, *names)
+        for flag, counts in (("--one-moment", ["1", "1"]), ("--accept-older", ["2", "1"])):
+            for name in ("east", "west"):
+                self.kvctl("keyspace", "drop", name, "--yes")
+            self.assertIn(flag, self.kvctl("restore", self.store, code=USAGE).errors)
+            self.kvctl("restore", self.store, flag)
+            self.assertEqual([self.cluster.export(name)["n"] for name in ("east", "west")], counts)
+
     def test_all_kinds_of_records_and_policies_come_back_on_a_smaller_cluster(self):
         self.start(3)
         policies = {"jobs": ("--read", "any", "--changes", "1h", "--routing", "whole", "--durability", "buffered"),

@@ -151,7 +151,8 @@ TEST_F(CatalogTest, AnIncompleteBackupReplacesOnlyWhatItHas) {
   Add({1, {"ab", "ab", "aB"}});
   Add({4, {"aB"}});
   Add({5, {"aBC"}});
-  EXPECT_EQ(Chosen({}), "a5b2 without c with a warning");
+  EXPECT_THAT(Chosen({}), HasSubstr("--accept-older"));
+  EXPECT_EQ(Chosen({.accepts_older = true}), "a5b2 without c with a warning");
   EXPECT_EQ(Chosen({.keyspace = "b"}), "b2 with a warning");
   EXPECT_EQ(Chosen({.one_moment = true}), "a5 without b without c");
   EXPECT_THAT(Pruned({}), ElementsAre(4));
@@ -162,7 +163,8 @@ TEST_F(CatalogTest, AnIncompleteBackupReplacesOnlyWhatItHas) {
 TEST_F(CatalogTest, BackupsOfSomeKeyspacesAddToThoseOfAll) {
   Add({1, {"abd", "ab"}});
   Add({.first_day = 3, .named = "a"});
-  EXPECT_EQ(Chosen({}), "a3b2 with a warning");
+  EXPECT_THAT(Chosen({}), HasSubstr("--one-moment"));
+  EXPECT_EQ(Chosen({.accepts_older = true}), "a3b2 with a warning");
   EXPECT_EQ(Chosen({.one_moment = true}), "a2b2");
   EXPECT_EQ(Chosen({.keyspace = "d"}), "d1");
   Add({.first_day = 4, .excluded = "b"});
@@ -175,7 +177,7 @@ TEST_F(CatalogTest, AKeyspaceThatWasTakenOffTheListIsNotRestored) {
   Add({.first_day = 1, .days = {"q"}, .named = "q"});
   Add({.first_day = 2, .days = {"ab"}, .named = "ab"});
   Add({.first_day = 3, .named = "a"});
-  EXPECT_EQ(Chosen({}), "a3b2q1 with a warning");
+  EXPECT_EQ(Chosen({.accepts_older = true}), "a3b2q1 with a warning");
   Add({.first_day = 4, .named = "a"});
   EXPECT_EQ(Chosen({}), "a4q1 with a warning");
 }

@@ -302,7 +302,8 @@ Wanted WantedBy(const RestoreOptions& options) {
           .at_names_snapshot = options.at_text == TimeText(options.at),
           .backup = IsBackupName(options.at_text) ? options.at_text : "",
           .cluster = options.cluster,
-          .one_moment = options.one_moment};
+          .one_moment = options.one_moment,
+          .accepts_older = options.accepts_older};
 }
 
 void AnnounceChoice(const ClusterLink& link, const Choice& choice,

@@ -27,8 +27,9 @@ struct RestoreOptions {
   std::string as{};        // a new name for the only keyspace
   absl::Time at = absl::InfiniteFuture();
   std::string at_text{};  // as typed, so that "10m ago" continues the restore that it began
-  std::string cluster{};  // these two are as in Wanted
+  std::string cluster{};  // these three are as in Wanted
   bool one_moment = false;
+  bool accepts_older = false;
   std::string identity{};  // the secret keys
   NewShape shape{};
   uint32_t era_above = 0;  // the source cluster's highest era, if it exceeds the manifest's

@@ -225,6 +225,10 @@ void AddRestoreCommand(Command& root) {
       .NotEmpty();
   restore.Flag("--one-moment", &options.one_moment,
                "take all keyspaces from one snapshot, even if some have newer copies");
+  restore
+      .Flag("--accept-older", &options.accepts_older,
+            "take the newest copy of each keyspace, even if it is older than the others")
+      .NoEnvironment();
   AddIdentityFlag(restore, &options.identity);
   AddShapeFlags(restore, options.shape);
   AddCacheFlags(restore, options.shape, "KEYSPACE");

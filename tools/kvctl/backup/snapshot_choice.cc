@@ -50,6 +50,7 @@ class Chooser {
     }
     status_.Update(CheckDates(now));
     status_.Update(CheckUnreadable());
+    status_.Update(CheckMoments());
     for (const auto& [where, names] : names_by_snapshot_) {
       AddSnapshot({.backup = where.second, .name = where.first}, names, all);
     }
@@ -254,7 +255,6 @@ class Chooser {
   }
 
   void AddCopies(const Snapshot& base) {
-    std::set<std::string> raft_moments;
     for (const auto& [name, last] : KeyspacesOf(base)) {
       const auto accepts = [&base, is_excluded = last.name().empty()](const Manifest& each) {
         return !is_excluded || !each.names().empty() || !IsMuchOlder(each, base);
@@ -279,14 +279,32 @@ class Chooser {
       names_by_snapshot_[{copy->name, copy->backup}].insert(name);
       needed_from_ = std::min(needed_from_, TimeOfCopy(copy->manifest, *saved));
       if (HasSnapshots(*saved)) {
-        raft_moments.insert(copy->name);
+        raft_moments_.try_emplace(copy->name, name);
       }
     }
-    if (raft_moments.size() > 1) {
-      choice_.warnings.emplace_back(
-          "the newest copies are of different moments, so a transaction across them may be "
-          "restored in part; --one-moment takes all from one snapshot");
+  }
+
+  absl::Status CheckMoments() {
+    if (raft_moments_.size() < 2) {
+      return absl::OkStatus();
     }
+    const auto& [first, older] = *raft_moments_.begin();
+    const auto& [last, newer] = *raft_moments_.rbegin();
+    return Accept(
+        fmt::format("the newest copy of {} is of {} and that of {} is of {}, so a "
+                    "transaction across them may be restored in part",
+                    older, TimeText(TimeInName(first)), newer, TimeText(TimeInName(last))),
+        "--one-moment takes all keyspaces from one snapshot, and --accept-older takes "
+        "the newest copy of each");
+  }
+
+  // Warns of the flaw if the user has accepted it, and else fails.
+  absl::Status Accept(const std::string& flaw, const char* advice) {
+    if (!wanted_.accepts_older) {
+      return absl::InvalidArgumentError(fmt::format("{}. {}", flaw, advice));
+    }
+    choice_.warnings.push_back(flaw);
+    return absl::OkStatus();
   }
 
   void AddSnapshot(Snapshot snapshot, const std::set<std::string>& names,
@@ -349,7 +367,8 @@ class Chooser {
   // The keys are the names of the manifest and of the backup.
   std::map<std::pair<std::string, std::string>, std::set<std::string>, std::greater<>>
       names_by_snapshot_;
-  absl::Time needed_from_ = absl::InfinitePast();  // an earlier snapshot cannot change the choice
+  std::map<std::string, std::string> raft_moments_;  // a keyspace of each manifest
+  absl::Time needed_from_ = absl::InfinitePast();    // an earlier snapshot cannot change the choice
   Choice choice_;
   absl::Status status_;
 };

@@ -14,11 +14,12 @@ struct Wanted {
   std::string keyspace{};  // empty: all
   absl::Time at = absl::InfiniteFuture();
   bool at_names_snapshot =
-      false;                // `at` was typed as `list` shows it, so it may decide the cluster
-  std::string backup{};     // if not empty, no other one is looked at
-  std::string cluster{};    // the start of an id
-  bool one_moment = false;  // all keyspaces must come from one snapshot
-  bool users = false;       // only the snapshot for the users is wanted
+      false;                   // `at` was typed as `list` shows it, so it may decide the cluster
+  std::string backup{};        // if not empty, no other one is looked at
+  std::string cluster{};       // the start of an id
+  bool one_moment = false;     // all keyspaces must come from one snapshot
+  bool accepts_older = false;  // some copies may be older than the newest snapshot that is taken
+  bool users = false;          // only the snapshot for the users is wanted
 };
 
 struct Choice {
