@@ -196,14 +196,31 @@ class OneNodeTest(Secured):
 
         self.admin("backup", "create", store)
         self.admin("user", "drop", "owner")
-        added = self.admin("restore", store, "--users").json()["added"]
+        added = self.admin("restore", store, "--users", "--revive", "owner").json()["added"]
         self.assertEqual([each["kind"] for each in added], ["user", "grant", "grant"])
         self.assert_code(DONE, self.kvctl("owner", "put", "k", "a", "1"))
 
         self.admin("user", "drop", "owner")
         self.add_user("owner", *[("read", f"filler{number}") for number in range(63)])
-        partial = self.kvctl("admin", "restore", store, "--users")
+        partial = self.kvctl("admin", "restore", store, "--users", "--revive", "*")
         self.assertIn("what is listed was added", partial.errors, "the second grant is one too many")
+
+    def test_restoring_the_users_revives_only_those_that_are_named(self):
+        store = self.certs.path("backups")
+        for name in ("shop", "report", "gone"):
+            self.add_user(name, ("read", "k"))
+        self.admin("backup", "create", store)
+        shop, = (each for each in self.admin("user", "list").json()["users"] if each["user"] == "shop")
+        self.admin("token", "drop", "shop", *shop["token_ids"])
+        self.admin("revoke", "shop", "k")
+        for name in ("report", "gone"):
+            self.admin("user", "drop", name)
+        refused = self.kvctl("admin", "restore", store, "--users")
+        self.assert_code(cluster.USAGE, refused)
+        self.assertRegex(refused.errors, "gone.*report.*shop.*--revive")
+        self.assert_code(cluster.NOT_FOUND, self.kvctl("admin", "restore", store, "--users", "--revive", "typo"))
+        added = self.admin("restore", store, "--users", "--revive", "report").json()["added"]
+        self.assertEqual([(each["kind"], each["of"]) for each in added], [("user", "report"), ("grant", "report")])
 
     def test_each_call_is_refused_without_its_grant_and_with_one_on_something_else(self):
         table = table_of_calls()

@@ -1,4 +1,5 @@
 // kvctl restore, and kvctl keyspace clone.
+#include <algorithm>
 #include <cstdio>
 #include <optional>
 #include <set>
@@ -22,6 +23,7 @@
 #include "tools/kvctl/cli/commands.h"
 #include "tools/kvctl/cli/moment.h"
 #include "tools/kvctl/output/encoding.h"
+#include "tools/kvctl/output/text_format.h"
 
 namespace quorate::kvctl {
 namespace {
@@ -32,6 +34,7 @@ struct RestoreFlags {
   std::optional<std::string> at;
   uint64_t bytes_per_second = 0;
   bool users = false;
+  std::vector<std::string> revived;
 };
 
 struct CloneFlags {
@@ -72,8 +75,49 @@ std::vector<std::string> AddedBy(const kv::v1::AccessChange& change) {
       token.hash().empty() ? "no token" : "token " + ToHex(token.hash().substr(0, kTokenIdBytes))};
 }
 
+// A cluster that has had the backup's users lacks only what was taken from them, and nothing tells
+// a revocation from a mistake. So there the caller must name the users that get theirs back.
+absl::StatusOr<std::vector<kv::v1::AccessChange>> AccessToAdd(
+    kv::v1::Access saved, const kv::v1::Access& now, bool is_same_cluster,
+    const std::vector<std::string>& revived) {
+  const auto has = [](const kv::v1::Access& access, const std::string& name) {
+    return std::ranges::contains(access.users(), name, &kv::v1::User::name);
+  };
+  for (const std::string& name : revived) {
+    if (name != "*" && !has(saved, name)) {
+      return absl::NotFoundError("--revive: the backup has no user " + Printable(name));
+    }
+  }
+  auto& users = *saved.mutable_users();
+  if (!revived.empty() && !std::ranges::contains(revived, "*")) {
+    const auto is_left = [&](const auto& user) {
+      return !std::ranges::contains(revived, user.name());
+    };
+    users.erase(std::ranges::remove_if(users, is_left).begin(), users.end());
+  }
+  std::vector<kv::v1::AccessChange> changes = MissingAccess(saved, now);
+  std::vector<std::string> names;
+  for (const kv::v1::AccessChange& change : changes) {
+    if (const std::string name = Printable(AddedBy(change)[1]);
+        !change.has_set_rule() && (names.empty() || names.back() != name)) {
+      names.push_back(name);
+    }
+  }
+  const bool has_had_them = is_same_cluster || std::ranges::any_of(users, [&](const auto& user) {
+                              return has(now, user.name());
+                            });
+  if (has_had_them && revived.empty() && !names.empty()) {
+    return UsageError(fmt::format(
+        "the backup gives {} access that this cluster may have revoked. --revive USER brings back "
+        "one user's tokens and grants, and --revive '*' those of all; add --dry-run to see them",
+        FirstOf(names, 10, names.size())));
+  }
+  return changes;
+}
+
 absl::Status RestoreUsers(Context& context, ClusterLink* link, const Choice& choice,
-                          const RestoreOptions& options) {
+                          const std::string& cluster_id, const RestoreFlags& flags) {
+  const RestoreOptions& options = flags.options;
   const Manifest& manifest = choice.snapshots.front().manifest;
   ASSIGN_OR_RETURN(const kv::v1::Access saved, SavedAccess(manifest, options.identity));
   // After a disaster, the new cluster may have been backed up before it got its users.
@@ -87,17 +131,20 @@ absl::Status RestoreUsers(Context& context, ClusterLink* link, const Choice& cho
   ASSIGN_OR_RETURN(const auto now, saved.users().empty()
                                        ? absl::StatusOr<kv::v1::Access>(shown.access())
                                        : link->Call(kv::v1::ExportAccessRequest()));
+  ASSIGN_OR_RETURN(const auto changes,
+                   AccessToAdd(saved, now, manifest.cluster_id() == cluster_id, flags.revived));
   const std::string kind_column = options.dry_run ? "would add" : "added";
   RowList rows({kind_column, "of", "what"});
   absl::Status status;
-  for (const kv::v1::AccessChange& change : MissingAccess(saved, now)) {
+  for (const kv::v1::AccessChange& change : changes) {
     kv::v1::ChangeAccessRequest request;
     *request.mutable_change() = change;
     if (!options.dry_run && !(status = link->Call(std::move(request)).status()).ok()) {
       break;
     }
     if (!options.dry_run) {
-      context.NoteApplied("what is listed was added, and the same command adds the rest");
+      context.NoteApplied(
+          "what is listed was added, and the same command with --revive adds the rest");
     }
     const std::vector<std::string> row = AddedBy(change);
     rows.Add({{"kind", row[0], kind_column},
@@ -157,7 +204,7 @@ absl::Status RunRestore(Context& context, BackupRun& run, const RestoreFlags& fl
   const auto now = [link] { return link->WallNow(); };
   ASSIGN_OR_RETURN(const Choice choice, ChooseSnapshots(*store, wanted, cluster.cluster_id(), now));
   AnnounceChoice(*link, choice, cluster.cluster_id());
-  return RestoreUsers(context, link, choice, options);
+  return RestoreUsers(context, link, choice, cluster.cluster_id(), flags);
 }
 
 absl::Status RunClone(Context& context, BackupRun& run, const CloneFlags& flags) {
@@ -240,6 +287,12 @@ void AddRestoreCommand(Command& root) {
   restore.Flag("--users", &flags.users, "add the missing users, grants and quotas, and no keyspace")
       .NoEnvironment()
       .Excludes({"KEYSPACE", "--as", "--partitions", "--replicas", "--scripts", "--era-above"});
+  restore
+      .Flag("--revive USER", &flags.revived,
+            "give this user, or '*', back what was dropped or revoked; may be repeated")
+      .NoEnvironment()
+      .NotEmpty()
+      .Needs("--users");
   restore.Flag("--dry-run", &options.dry_run, "only show what would be restored");
   restore.examples = {
       {"kvctl restore /srv/backups", "bring back all keyspaces"},
