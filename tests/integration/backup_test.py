@@ -106,6 +106,22 @@ class BackupTest(ClusterTest):
             self.kvctl("restore", self.store, flag)
             self.assertEqual([self.cluster.export(name)["n"] for name in ("east", "west")], counts)
 
+    def test_a_later_snapshot_does_not_pass_for_a_copy_of_a_quorum_keyspace(self):
+        self.start(1)
+        self.cluster.create_keyspace("orders", "--partitions", "1")
+        self.cluster.create_keyspace("carts", "--partitions", "1", "--replication", "quorum")
+        self.kvctl("put", "carts", "anna", "old")
+        follow = self.background("backup", "follow", self.store, "--interval", "100ms")
+        follow.stdout.readline()
+        for name in ("carts", "orders"):
+            self.kvctl("put", name, "anna", "new")
+        follow.stdout.readline()
+        follow.kill()
+        restore = ("restore", self.store, "carts", "--as", "copy")
+        self.assertRegex(self.kvctl(*restore, code=USAGE).errors, "lacks the writes to carts after .*--accept-older")
+        self.kvctl(*restore, "--accept-older")
+        self.assertEqual(self.cluster.export("copy"), {"anna": "old"})
+
     def test_all_kinds_of_records_and_policies_come_back_on_a_smaller_cluster(self):
         self.start(3)
         policies = {"jobs": ("--read", "any", "--changes", "1h", "--routing", "whole", "--durability", "buffered"),
@@ -185,7 +201,7 @@ class BackupTest(ClusterTest):
     def test_the_golden_backup_restores(self):
         self.start(1)
         self.kvctl("backup", "verify", GOLDEN)
-        orders = self.kvctl("restore", GOLDEN).json()["keyspaces"][1]
+        orders = self.kvctl("restore", GOLDEN, "--accept-older").json()["keyspaces"][1]
         self.assertEqual((orders["records"], orders["changes"]), (4, 2))
         self.assertEqual([{**each, "ttl_ms": each.get("ttl_ms", 0) // HOUR_MS} for each in self.records("orders")],
                          [{"key": "cart", "value": "2 apples", "ttl_ms": 0},
@@ -206,6 +222,7 @@ class BackupTest(ClusterTest):
                  "cut": lambda path: path.write_bytes(path.read_bytes()[:-2]),
                  "altered": lambda path: path.write_bytes(path.read_bytes().replace(b"e", b"f", 1))}
         self.start(1)
+        restore = ("restore", "--accept-older")
         cases = [(pattern, 0, *harm) for pattern in ("records-orders*", "manifest*") for harm in harms.items()]
         for pattern, index, name, harm in [*cases, ("manifest*", -1, "../records-orders", name_outside)]:
             with self.subTest(pattern=pattern, harm=name):
@@ -213,9 +230,9 @@ class BackupTest(ClusterTest):
                 shutil.copytree(GOLDEN, self.store)
                 path = sorted(pathlib.Path(self.store).glob("*/" + pattern))[index]
                 harm(path)
-                for command in (("backup", "verify"), ("restore",)):
+                for command in (("backup", "verify"), restore):
                     self.assertIn(name if index else path.name, self.kvctl(*command, self.store, code=REFUSED).errors)
-                self.assertRegex(self.kvctl("restore", self.store, code=REFUSED).errors, "--at")
+                self.assertRegex(self.kvctl(*restore, self.store, code=REFUSED).errors, "--at")
                 self.assertEqual((self.visible(), self.hidden()), ([], {}))
 
     def test_pruning_keeps_the_last_sound_backup(self):

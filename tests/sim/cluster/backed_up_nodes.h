@@ -30,7 +30,8 @@ class BackupTest : public TransactingNodes {
     return Writer(std::move(names)).Save().status();
   }
   absl::Status Restore(const std::string& keyspace, const std::string& as) {
-    return kvctl::Restore(&link_, &store_, {.keyspace = keyspace, .as = as}).status();
+    return kvctl::Restore(&link_, &store_, {.keyspace = keyspace, .as = as, .accepts_older = true})
+        .status();
   }
   absl::StatusOr<kv::v1::TakeSnapshotResponse> Snapshot(const std::vector<std::string>& names) {
     return link_.Call(SnapshotRequest(names));

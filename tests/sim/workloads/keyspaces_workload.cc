@@ -342,7 +342,10 @@ absl::Status KeyspacesWorkload::Restore(kvctl::ClusterLink& link, Shop* shop) {
   }
   return AddShop(*shop, shop->keys_in_backup, [&](const std::string& name) {
     return kvctl::Restore(&link, shop->backup.get(),
-                          {.keyspace = shop->name, .as = name, .at_text = shop->backup_name})
+                          {.keyspace = shop->name,
+                           .as = name,
+                           .at_text = shop->backup_name,
+                           .accepts_older = true})
         .status();
   });
 }

@@ -117,6 +117,14 @@ void PrintFollowed(Context& context, BackupRun& run, const BackupWriter::Saved& 
   if (saved.changed) {
     PrintChanges(context, saved.snapshot);
   }
+  for (const SavedKeyspace& keyspace : saved.snapshot.manifest.keyspaces()) {
+    if (keyspace.full() && !HasSnapshots(keyspace)) {
+      run.Notify("warning",
+                 fmt::format("later snapshots will lack the new writes to the quorum "
+                             "keyspace {}, which is saved only as often as --full-every says",
+                             keyspace.name()));
+    }
+  }
   if (const Missing missing = MissingIn(saved.snapshot.manifest); !missing.empty()) {
     run.Notify("incomplete", "the snapshot lacks " + MissingText(missing));
   }

@@ -141,6 +141,10 @@ TEST_F(CatalogTest, ClustersAreToldApart) {
 
 TEST_F(CatalogTest, TheNewestCopyOfAQuorumKeyspaceIsRestoredAndKept) {
   Add({1, {"aq", "aq", "aq"}});
+  EXPECT_THAT(Chosen({}), HasSubstr("lacks the writes to q after 1970-01-02"));
+  EXPECT_EQ(Chosen({.accepts_older = true}), "a3q3 with a warning");
+  EXPECT_EQ(Chosen({.keyspace = "a"}), "a3");
+  EXPECT_EQ(Chosen({.at = Day(1)}), "a1q1");
   Add({2, {"aq"}});
   EXPECT_EQ(Chosen({}), "a3q2");
   EXPECT_EQ(Chosen({.keyspace = "q"}), "q2");

@@ -312,12 +312,6 @@ void AnnounceChoice(const ClusterLink& link, const Choice& choice,
     std::vector<std::string> names;
     for (const SavedKeyspace& keyspace : snapshot.manifest.keyspaces()) {
       names.push_back(keyspace.name());
-      if (!HasSnapshots(keyspace) && !snapshot.manifest.previous().empty()) {
-        link.options().notify(
-            "warning",
-            fmt::format("the quorum keyspace {} is only as new as its full backup of {}",
-                        keyspace.name(), LocalTimeText(TimeOfCopy(snapshot.manifest, keyspace))));
-      }
     }
     const std::string& id = snapshot.manifest.cluster_id();
     link.options().notify(

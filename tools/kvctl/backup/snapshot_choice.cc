@@ -10,6 +10,7 @@
 #include "common/status_macros.h"
 #include "fmt/format.h"
 #include "tools/kvctl/backup/file_names.h"
+#include "tools/kvctl/output/text_format.h"
 
 namespace quorate::kvctl {
 namespace {
@@ -51,6 +52,7 @@ class Chooser {
     status_.Update(CheckDates(now));
     status_.Update(CheckUnreadable());
     status_.Update(CheckMoments());
+    status_.Update(CheckQuorumCopies());
     for (const auto& [where, names] : names_by_snapshot_) {
       AddSnapshot({.backup = where.second, .name = where.first}, names, all);
     }
@@ -280,6 +282,8 @@ class Chooser {
       needed_from_ = std::min(needed_from_, TimeOfCopy(copy->manifest, *saved));
       if (HasSnapshots(*saved)) {
         raft_moments_.try_emplace(copy->name, name);
+      } else if (!saved->full()) {
+        outdated_.push_back(fmt::format("{} after {}", name, saved->scanned_from()));
       }
     }
   }
@@ -296,6 +300,16 @@ class Chooser {
                     older, TimeText(TimeInName(first)), newer, TimeText(TimeInName(last))),
         "--one-moment takes all keyspaces from one snapshot, and --accept-older takes "
         "the newest copy of each");
+  }
+
+  absl::Status CheckQuorumCopies() {
+    return outdated_.empty()
+               ? absl::OkStatus()
+               : Accept(
+                     "`backup follow` saves quorum keyspaces only in full backups, so the "
+                     "snapshot lacks the writes to " +
+                         FirstOf(outdated_, 5, outdated_.size()),
+                     "--accept-older restores those older copies");
   }
 
   // Warns of the flaw if the user has accepted it, and else fails.
@@ -368,7 +382,8 @@ class Chooser {
   std::map<std::pair<std::string, std::string>, std::set<std::string>, std::greater<>>
       names_by_snapshot_;
   std::map<std::string, std::string> raft_moments_;  // a keyspace of each manifest
-  absl::Time needed_from_ = absl::InfinitePast();    // an earlier snapshot cannot change the choice
+  std::vector<std::string> outdated_;  // the quorum copies that are older than their snapshots
+  absl::Time needed_from_ = absl::InfinitePast();  // an earlier snapshot cannot change the choice
   Choice choice_;
   absl::Status status_;
 };
