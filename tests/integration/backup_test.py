@@ -164,6 +164,19 @@ class BackupTest(ClusterTest):
         self.assertEqual([each["of"] for each in added], ["jobs"])
         self.assertEqual(self.kvctl("restore", self.store, "--users").json()["added"], [])
 
+    def test_a_regional_keyspace_restores_elsewhere_with_the_flag_that_the_error_names(self):
+        source = self.new_cluster(1)
+        source.start_and_init("--zone", "eu/a")
+        for name, replication in (("orders", "raft"), ("carts", "quorum")):
+            source.create_keyspace(name, "--regions", "eu=1", "--replication", replication, "--partitions", "1")
+            self.assert_code(DONE, source.kvctl_again("put", name, "k", "v"))
+        self.start(1)
+        self.assert_code(DONE, source.kvctl("backup", "create", self.store))
+        drill = ("restore", self.store, "--replicas", "1")
+        self.assertIn("--regions any", self.kvctl(*drill, code=REFUSED).errors)
+        self.kvctl(*drill, "--regions", "any")
+        self.assertEqual([self.cluster.export(name) for name in ("orders", "carts")], [{"k": "v"}] * 2)
+
     def test_a_killed_backup_and_a_killed_restore_go_on(self):
         self.start(1)
         self.cluster.create_keyspace("big", "--partitions", "2")

@@ -9,6 +9,7 @@
 #include "common/status_macros.h"
 #include "fmt/format.h"
 #include "proto/keyspace_settings.h"
+#include "proto/regions.h"
 #include "tools/kvctl/admin/node_statuses.h"
 #include "tools/kvctl/admin/region_flags.h"
 #include "tools/kvctl/backup/cluster_reader.h"
@@ -136,6 +137,24 @@ absl::StatusOr<Choice> ChooseFiles(ClusterLink* link, FileStore* store,
   return status.ok() ? std::move(choice) : WithAdviceOnDamage(status);
 }
 
+absl::Status CheckRegionsFit(const std::string& name, const kv::v1::KeyspacePolicy& policy,
+                             const kv::v1::GetClusterStateResponse& cluster) {
+  for (const RegionCounts* const regions : {&policy.regions(), &policy.read_replicas()}) {
+    for (const kv::v1::RegionCount& region : *regions) {
+      const auto nodes = std::ranges::count_if(cluster.nodes(), [&](const kv::v1::Node& node) {
+        return !node.drained() && RegionOfZone(node.zone()) == region.name();
+      });
+      if (region.replicas() > nodes) {
+        return absl::FailedPreconditionError(fmt::format(
+            "keyspace {} needs {} in region {}, and this cluster has {} there: start nodes with "
+            "--zone {}/NAME, name other regions, or restore it anywhere with --regions any",
+            name, Counted(region.replicas(), "node"), region.name(), nodes, region.name()));
+      }
+    }
+  }
+  return absl::OkStatus();
+}
+
 absl::StatusOr<BeginRestoreRequest> RequestFor(const Snapshot& snapshot, const SavedKeyspace& saved,
                                                const kv::v1::GetClusterStateResponse& cluster,
                                                const RestoreOptions& options) {
@@ -154,6 +173,7 @@ absl::StatusOr<BeginRestoreRequest> RequestFor(const Snapshot& snapshot, const S
   }
   const bool is_foreign = cluster.cluster_id() != snapshot.manifest.cluster_id();
   request.set_source_era(std::max(options.era_above, is_foreign ? snapshot.manifest.era() : 0));
+  RETURN_IF_ERROR(CheckRegionsFit(saved.name(), request.policy(), cluster));
   const auto nodes = std::ranges::count(cluster.nodes(), false, &kv::v1::Node::drained);
   if (options.shape.replicas == 0 && request.policy().regions().empty() &&
       saved.policy().replicas() > nodes) {
