@@ -58,6 +58,17 @@ class S3MockTest(cluster.ClusterTest):
             self.kvctl("backup", "list", URL, AWS_PROFILE="p")
             self.assertEqual(self.bucket.requests, 3, "none went to a wrong region")
 
+    def test_settings_for_amazons_endpoints_are_not_ignored(self):
+        for config in ("use_fips_endpoint = true", "use_dualstack_endpoint = true",
+                       "s3 =\n  use_dualstack_endpoint = true"):
+            self.write(config="[default]\n" + config)
+            self.assertIn("another endpoint", self.kvctl("backup", "create", URL, code=USAGE).errors)
+        self.assertEqual(self.bucket.requests, 0)
+        self.kvctl("backup", "create", URL, AWS_USE_DUALSTACK_ENDPOINT="false")
+        self.write(config="[default]\nignore_configured_endpoint_urls = true")
+        self.kvctl("backup", "list", URL, "--s3-endpoint", f"http://localhost:{self.bucket.server_port}",
+                   AWS_ENDPOINT_URL="malformed")
+
     def test_roles_are_assumed(self):
         self.write(jwt="pod", config=f"""
 [profile web]\nrole_arn = a\nweb_identity_token_file = {self.aws}/jwt

@@ -186,7 +186,7 @@ absl::StatusOr<AwsCredentials::Found> AwsCredentials::AssumeRole(const std::stri
   std::erase_if(form, [](const auto& field) { return field.second.empty(); });
   form.insert({{"Action", action}, {"Version", "2011-06-15"}, {"RoleSessionName", "kvctl"}});
   const std::string body = FormOf(form);
-  const HttpEndpoint sts = settings_.sts.value_or(AmazonEndpoint("sts", settings_.region));
+  const HttpEndpoint sts = StsEndpoint(settings_);
   AwsAnswer answer = connection_.Send(sts.scheme,
                                       {.method = "POST",
                                        .host = sts.host,

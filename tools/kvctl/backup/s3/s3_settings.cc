@@ -10,6 +10,29 @@
 namespace quorate::kvctl {
 namespace {
 
+struct AmazonDomains {
+  std::string_view region_prefix;
+  std::string_view usual;
+  std::string_view dual_stack;  // S3 does not use it
+};
+
+// As partitions.json of the AWS SDKs has them. The last matches every region.
+constexpr auto kAmazonDomains = std::to_array<AmazonDomains>({
+    {"cn-", "amazonaws.com.cn", "api.amazonwebservices.com.cn"},
+    {"eusc-", "amazonaws.eu", "api.amazonwebservices.eu"},
+    {"us-iso-", "c2s.ic.gov", "api.aws.ic.gov"},
+    {"us-isob-", "sc2s.sgov.gov", "api.aws.scloud"},
+    {"eu-isoe-", "cloud.adc-e.uk", "api.cloud-aws.adc-e.uk"},
+    {"us-isof-", "csp.hci.ic.gov", "api.aws.hci.ic.gov"},
+    {"", "amazonaws.com", "api.aws"},
+});
+
+const AmazonDomains& DomainsOf(std::string_view region) {
+  return *std::ranges::find_if(kAmazonDomains, [region](const AmazonDomains& each) {
+    return region.starts_with(each.region_prefix);
+  });
+}
+
 bool HasOnly(std::string_view text, std::string_view beside_letters_and_digits) {
   return std::ranges::all_of(text, [&](char c) {
     return absl::ascii_isalnum(static_cast<unsigned char>(c)) ||
@@ -31,6 +54,47 @@ absl::Status ParseEndpoint(const std::string& url, std::optional<HttpEndpoint>* 
                    "the S3 endpoint must be https://HOST[:PORT], or http://…");
 }
 
+absl::Status FindEndpoints(const S3Flags& flags, const ReadVariable& variable,
+                           S3Settings* settings) {
+  const auto of_profile = [&](const std::string& name) {
+    return settings->profiles.Get(settings->profile, name);
+  };
+  absl::Status status;
+  // The variable of a setting is its name in capitals. `nested` is a value for one service.
+  const auto is_on = [&](const std::string& name, const std::string& nested = "") {
+    const std::string capitals = "AWS_" + absl::AsciiStrToUpper(name);
+    const std::string value = absl::AsciiStrToLower(
+        FirstSet({variable(capitals.c_str()), nested, of_profile(name), "false"}));
+    if (value != "true" && value != "false") {
+      status.Update(absl::InvalidArgumentError(
+          fmt::format("{} and the profile's {} must be true or false", capitals, name)));
+    }
+    return value == "true";
+  };
+  settings->uses_fips = is_on("use_fips_endpoint");
+  settings->sts_uses_dual_stack = is_on("use_dualstack_endpoint");
+  settings->s3_uses_dual_stack =
+      is_on("use_dualstack_endpoint", of_profile("s3.use_dualstack_endpoint"));
+  const bool ignores_urls = is_on("ignore_configured_endpoint_urls");
+  const auto configured = [&](const char* own_variable, const char* own_setting) {
+    return ignores_urls ? std::string()
+                        : FirstSet({variable(own_variable), variable("AWS_ENDPOINT_URL"),
+                                    of_profile(own_setting), of_profile("endpoint_url")});
+  };
+  status.Update(ParseEndpoint(
+      FirstSet({flags.endpoint, configured("AWS_ENDPOINT_URL_S3", "s3.endpoint_url")}),
+      &settings->s3));
+  status.Update(
+      ParseEndpoint(configured("AWS_ENDPOINT_URL_STS", "sts.endpoint_url"), &settings->sts));
+  if ((settings->s3 && (settings->uses_fips || settings->s3_uses_dual_stack)) ||
+      (settings->sts && (settings->uses_fips || settings->sts_uses_dual_stack))) {
+    status.Update(absl::InvalidArgumentError(
+        "FIPS and dual stack choose among Amazon's endpoints, and another endpoint is given: leave "
+        "it out, or set AWS_USE_FIPS_ENDPOINT and AWS_USE_DUALSTACK_ENDPOINT to false"));
+  }
+  return status;
+}
+
 absl::Status FindServers(const S3Flags& flags, const ReadVariable& variable, S3Settings* settings) {
   const auto of_profile = [&](const char* name) {
     return settings->profiles.Get(settings->profile, name);
@@ -41,14 +105,7 @@ absl::Status FindServers(const S3Flags& flags, const ReadVariable& variable, S3S
     return absl::InvalidArgumentError("the S3 region must be a name such as eu-west-1");
   }
   settings->ca_file = FirstSet({variable("AWS_CA_BUNDLE"), of_profile("ca_bundle")});
-  absl::Status status = ParseEndpoint(
-      FirstSet({flags.endpoint, variable("AWS_ENDPOINT_URL_S3"), variable("AWS_ENDPOINT_URL"),
-                of_profile("s3.endpoint_url"), of_profile("endpoint_url")}),
-      &settings->s3);
-  status.Update(
-      ParseEndpoint(FirstSet({variable("AWS_ENDPOINT_URL_STS"), variable("AWS_ENDPOINT_URL"),
-                              of_profile("sts.endpoint_url"), of_profile("endpoint_url")}),
-                    &settings->sts));
+  RETURN_IF_ERROR(FindEndpoints(flags, variable, settings));
   const std::string style = FirstSet({flags.addressing, of_profile("s3.addressing_style"), "auto"});
   if (style != "auto" && style != "path" && style != "virtual") {
     return absl::InvalidArgumentError("the S3 addressing style must be path, virtual or auto");
@@ -57,7 +114,7 @@ absl::Status FindServers(const S3Flags& flags, const ReadVariable& variable, S3S
   const bool fits_host =
       HasOnly(settings->bucket, "-") && std::ranges::none_of(settings->bucket, absl::ascii_isupper);
   settings->bucket_in_host = style == "virtual" || (style == "auto" && !settings->s3 && fits_host);
-  return status;
+  return absl::OkStatus();
 }
 
 }  // namespace
@@ -69,10 +126,23 @@ std::string FirstSet(std::initializer_list<std::string> values) {
 
 bool IsRegionName(std::string_view name) { return !name.empty() && HasOnly(name, "-_"); }
 
-HttpEndpoint AmazonEndpoint(std::string_view service, const std::string& region) {
-  return {.scheme = "https",
-          .host = fmt::format("{}.{}.amazonaws.com{}", service, region,
-                              region.starts_with("cn-") ? ".cn" : "")};
+HttpEndpoint S3Endpoint(const S3Settings& settings, const std::string& region) {
+  return settings.s3.value_or(
+      HttpEndpoint{.scheme = "https",
+                   .host = fmt::format("s3{}{}.{}.{}", settings.uses_fips ? "-fips" : "",
+                                       settings.s3_uses_dual_stack ? ".dualstack" : "", region,
+                                       DomainsOf(region).usual)});
+}
+
+HttpEndpoint StsEndpoint(const S3Settings& settings) {
+  const AmazonDomains& domains = DomainsOf(settings.region);
+  // GovCloud's usual endpoints are its FIPS endpoints.
+  const bool is_implied = settings.region.starts_with("us-gov-") && !settings.sts_uses_dual_stack;
+  return settings.sts.value_or(HttpEndpoint{
+      .scheme = "https",
+      .host = fmt::format("sts{}.{}.{}", settings.uses_fips && !is_implied ? "-fips" : "",
+                          settings.region,
+                          settings.sts_uses_dual_stack ? domains.dual_stack : domains.usual)});
 }
 
 absl::StatusOr<S3Settings> S3SettingsOf(std::string_view url, const S3Flags& flags,

@@ -37,6 +37,10 @@ struct S3Settings {
   std::string region;
   std::optional<HttpEndpoint> s3;  // unset: Amazon's in the region
   std::optional<HttpEndpoint> sts;
+  // Which of Amazon's endpoints.
+  bool uses_fips = false;
+  bool s3_uses_dual_stack = false;
+  bool sts_uses_dual_stack = false;
   bool bucket_in_host = false;
   std::string ca_file;  // empty: the system's authorities
   // For how long a request is retried while it gets nowhere.
@@ -53,7 +57,10 @@ struct S3Settings {
 absl::StatusOr<S3Settings> S3SettingsOf(std::string_view url, const S3Flags& flags,
                                         const ReadVariable& variable);
 
-[[nodiscard]] HttpEndpoint AmazonEndpoint(std::string_view service, const std::string& region);
+// These return the endpoint that was given, or else Amazon's. A bucket may be in another region
+// than the settings say.
+[[nodiscard]] HttpEndpoint S3Endpoint(const S3Settings& settings, const std::string& region);
+[[nodiscard]] HttpEndpoint StsEndpoint(const S3Settings& settings);
 [[nodiscard]] bool IsRegionName(std::string_view name);
 // Returns the first value that is not empty, if any.
 [[nodiscard]] std::string FirstSet(std::initializer_list<std::string> values);

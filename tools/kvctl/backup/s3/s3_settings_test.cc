@@ -45,7 +45,7 @@ TEST(S3Test, SignsAsTheReferenceDoes) {
 TEST(S3Test, TakesServerAndKeysFromTheVariables) {
   const S3Settings amazon =
       SettingsWith("s3://b/x/y", {{"AWS_DEFAULT_REGION", "eu-west-1"}}).value();
-  EXPECT_EQ(AmazonEndpoint("s3", amazon.region).host, "s3.eu-west-1.amazonaws.com");
+  EXPECT_EQ(S3Endpoint(amazon, amazon.region).host, "s3.eu-west-1.amazonaws.com");
   EXPECT_TRUE(amazon.bucket_in_host);
   EXPECT_FALSE(SettingsWith("s3://a.b", {})->bucket_in_host);
   EXPECT_EQ(amazon.prefix, "x/y/");
@@ -54,6 +54,29 @@ TEST(S3Test, TakesServerAndKeysFromTheVariables) {
                 ->s3.value_or(HttpEndpoint())
                 .host,
             "store:9000");
+}
+
+TEST(S3Test, FindsAmazonsHostsForEachKindOfRegionAndEndpoint) {
+  const auto hosts = [](const char* region, const char* fips, const char* dual_stack) {
+    const S3Settings settings =
+        SettingsWith("s3://b", {{"AWS_REGION", region},
+                                {"AWS_USE_FIPS_ENDPOINT", fips},
+                                {"AWS_USE_DUALSTACK_ENDPOINT", dual_stack},
+                                {"AWS_ENDPOINT_URL", "http://ignored"},
+                                {"AWS_IGNORE_CONFIGURED_ENDPOINT_URLS", "true"}})
+            .value();
+    return S3Endpoint(settings, region).host + " " + StsEndpoint(settings).host;
+  };
+  EXPECT_EQ(hosts("eusc-de-east-1", "", ""),
+            "s3.eusc-de-east-1.amazonaws.eu sts.eusc-de-east-1.amazonaws.eu");
+  EXPECT_EQ(hosts("cn-north-1", "false", "true"),
+            "s3.dualstack.cn-north-1.amazonaws.com.cn sts.cn-north-1.api.amazonwebservices.com.cn");
+  EXPECT_EQ(hosts("us-east-2", "True", ""),
+            "s3-fips.us-east-2.amazonaws.com sts-fips.us-east-2.amazonaws.com");
+  EXPECT_EQ(hosts("us-east-2", "true", "true"),
+            "s3-fips.dualstack.us-east-2.amazonaws.com sts-fips.us-east-2.api.aws");
+  EXPECT_EQ(hosts("us-gov-west-1", "true", ""),
+            "s3-fips.us-gov-west-1.amazonaws.com sts.us-gov-west-1.amazonaws.com");
 }
 
 TEST(S3Test, RefusesWhatWouldChangeTheRequest) {
@@ -65,6 +88,7 @@ TEST(S3Test, RefusesWhatWouldChangeTheRequest) {
                                           {"AWS_ENDPOINT_URL", "file://store"},
                                           {"AWS_ENDPOINT_URL", "https://user@store"},
                                           {"AWS_REGION", "x/y"},
+                                          {"AWS_USE_FIPS_ENDPOINT", "yes"},
                                           {"AWS_SESSION_TOKEN", "a\r\nHost: b"},
                                           {"AWS_SECRET_ACCESS_KEY", ""}}) {
     EXPECT_FALSE(KeysOf(SettingsWith("s3://b", {variable})).ok()) << variable.second;

@@ -162,7 +162,7 @@ class S3Store final : public FileStore {
   }
 
   [[nodiscard]] HttpEndpoint endpoint() const {
-    HttpEndpoint server = settings_.s3.value_or(AmazonEndpoint("s3", region_));
+    HttpEndpoint server = S3Endpoint(settings_, region_);
     server.host.insert(0, settings_.bucket_in_host ? settings_.bucket + "." : "");
     return server;
   }
