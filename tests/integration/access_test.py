@@ -279,6 +279,8 @@ class OneNodeTest(Secured):
                 self.assert_code(NOT_AUTHORISED, result)
                 self.assertIn("present a client certificate or a token", result.errors + result.output)
         self.assert_refused("`kvctl grant shop write k`", self.kvctl("shop", "put", "k", "a", "2"))
+        self.assert_refused("--no-snapshot", self.kvctl("shop", "export", "k"))
+        self.assert_code(DONE, self.kvctl("shop", "export", "k", "--no-snapshot"))
         self.assert_refused("shop lacks write", self.kvctl("shop", "lock", "k", "job", "--", "true"))
         self.assert_code(NOT_AUTHORISED, self.kvctl("shop", "import", "k", "-", stdin=b'{"key":"a","value":"2"}\n'))
         self.add_user("none")

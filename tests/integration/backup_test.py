@@ -91,6 +91,38 @@ class BackupTest(ClusterTest):
                 self.kvctl("keyspace", "drop", name, "--yes")
         self.assertNotEqual(balances[0], balances[-1])
 
+    def test_an_export_is_one_moment_of_its_range(self):
+        def transfer():
+            while not stop.is_set():
+                self.cluster.kvctl("transact", "-", stdin=lines_of(
+                    {"op": "increment", "keyspace": "bank", "key": key, "delta": delta}
+                    for key, delta in (("a", 1), ("b0", -7), ("b9", 7), ("c", 1))))
+
+        self.start(1)
+        self.cluster.create_keyspace("bank", "--partitions", "2")
+        # Each partition has several pages between the accounts.
+        filler = [f"b5-{i:02}" for i in range(80)]
+        self.kvctl("import", "bank", "-", stdin=lines_of(
+            {"key": key, "value": "0" * (100_000 if key in filler else 1)} for key in ("b0", *filler, "b9")))
+        stop = threading.Event()
+        thread = threading.Thread(target=transfer)
+        thread.start()
+        self.addCleanup(thread.join)
+        self.addCleanup(stop.set)
+        balances = set()
+
+        def has_seen_transfers():
+            for words in (("--prefix", "b"), ("--begin", "b0", "--end", "c")):
+                lines = self.cluster.kvctl_again("export", "bank", *words).output.splitlines()
+                records = [json.loads(line) for line in lines]
+                self.assertEqual([each["key"] for each in records], ["b0", *filler, "b9"])
+                self.assertEqual(int(records[0]["value"]), -int(records[-1]["value"]))
+                balances.add(records[0]["value"])
+            return len(balances) >= 6
+
+        wait_until(has_seen_transfers, PATIENCE_S, "the exports differ")
+        self.assertEqual(self.kvctl("backup", "jobs").json()["jobs"], [])
+
     def test_a_restore_mixes_moments_only_when_asked(self):
         self.start(1)
         for name in ("east", "west"):

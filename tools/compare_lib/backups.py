@@ -38,7 +38,7 @@ def _timed(nodes: servers.Quorate, output: str, *words: str) -> tuple[float, flo
 
 def _copies(nodes: servers.Quorate, folder: str) -> dict[str, tuple[float, float]]:
     file, store, told = (os.path.join(folder, name) for name in ("export", "backups", "told"))
-    found = {"export": _timed(nodes, file, "export", "spread"),
+    found = {"export": _timed(nodes, file, "export", "spread", "--no-snapshot"),
              "backup": _timed(nodes, told, "backup", "create", store, "spread")}
     _timed(nodes, told, "keyspace", "create", "copy")
     for name, words in (("import", ("copy", file)), ("restore", (store, "--as", "copy"))):

@@ -43,6 +43,7 @@ quorate_sources(quorate_kvctl BUNDLE apps
   backup/record_file.cc backup/record_loader.cc backup/restore.cc backup/restore_command.cc backup/retention.cc
   backup/s3/aws_connection.cc backup/s3/aws_credentials.cc backup/s3/aws_profiles.cc backup/s3/libcurl.cc
   backup/s3/s3_settings.cc backup/s3/s3_signature.cc backup/s3/s3_store.cc backup/snapshot_choice.cc
+  backup/record_sorter.cc backup/snapshot_scan.cc
   console/console_calls.cc console/console_command.cc console/console_server.cc console/console_settings.cc
   console/limited_server.cc console/redis_browser.cc demo/demo_cluster.cc demo/demo_command.cc demo/lab.cc
   demo/lab_clients.cc demo/peer_links.cc process/child_process.cc process/filter_program.cc process/signals.cc
@@ -66,6 +67,7 @@ quorate_test(kvctl_test ONE_THREAD
           admin/task_rows_test.cc cli/cli_test.cc cli/resolve_settings_test.cc data/batch_input_test.cc
           data/watch_test.cc import/import_input_test.cc import/importer_test.cc import/put_batcher_test.cc
           kvctl_test.cc output/ttl_text_test.cc backup/catalog_test.cc backup/record_file_test.cc
+          backup/record_sorter_test.cc
           backup/s3/s3_settings_test.cc measure/tuning_test.cc admin/wait_loop_test.cc cli/moment_test.cc
           cli/command_error_test.cc output/row_list_test.cc
           redis/key_reader_test.cc redis/redis_url_test.cc redis/reply_reader_test.cc

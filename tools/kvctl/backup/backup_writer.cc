@@ -74,8 +74,10 @@ void BackupWriter::Open(std::string backup, Manifest state) {
     RemoveSaved(&state_, HasKeysLeft);
   }
   file_ = RecordFileWriter();
-  reader_.emplace(link_, &state_, JobOf(backup_),
-                  [this](const auto& keyspace, const auto& page) { return Add(keyspace, page); });
+  reader_.emplace(
+      link_, &state_, JobOf(backup_),
+      [this](const auto& keyspace, const auto& page) { return Add(keyspace, page); },
+      ClusterReader::Options());
 }
 
 void BackupWriter::OpenNew() {

@@ -105,7 +105,7 @@ void ClusterReader::AddKeyspace(const kv::v1::Keyspace& keyspace) {
   saved.set_full(true);
   *saved.mutable_policy() = PolicyToSave(keyspace);
   for (uint32_t i = 0; i < keyspace.policy().partitions(); ++i) {
-    saved.add_partitions();
+    saved.add_partitions()->set_next_key(options_.begin);
   }
 }
 
@@ -292,6 +292,7 @@ absl::Status ClusterReader::Read(SavedKeyspace* keyspace, const Goal& goal) {
       request.set_through_stamp(goal.snapshot ? goal.snapshot->partitions(partition).stamp() : 0);
       request.set_page_bytes(link_->bytes_per_call());
       reads.Start(std::move(request), [&, partition](kv::v1::RecordPage page) {
+        Narrow(&page);
         if (page.more()) {
           waiting.push_back(partition);
         }
@@ -301,6 +302,20 @@ absl::Status ClusterReader::Read(SavedKeyspace* keyspace, const Goal& goal) {
     status = reads.FinishOne();
   }
   return status;
+}
+
+void ClusterReader::Narrow(kv::v1::RecordPage* page) const {
+  const auto is_beyond = [this](const std::string& key) {
+    return !options_.end.empty() && key >= options_.end;
+  };
+  const auto is_outside = [&](const kv::v1::StoredRecord& record) {
+    return record.key() < options_.begin || is_beyond(record.key());
+  };
+  auto& records = *page->mutable_records();
+  records.erase(std::ranges::remove_if(records, is_outside).begin(), records.end());
+  if (is_beyond(page->cursor().next_key())) {
+    page->mutable_cursor()->set_keys_done(true);
+  }
 }
 
 absl::Status ClusterReader::Take(SavedKeyspace* keyspace, int partition, kv::v1::RecordPage page) {

@@ -4,6 +4,8 @@
 #include <functional>
 #include <optional>
 #include <set>
+#include <string>
+#include <utility>
 #include <vector>
 
 #include "tools/kvctl/admin/cluster_link.h"
@@ -11,8 +13,8 @@
 
 namespace quorate::kvctl {
 
-// Reads keyspaces up to a snapshot, for a backup or a clone (docs/internals/backups.md). How far it
-// has got is all in `state`, so a later reader can continue from a copy of that.
+// Reads keyspaces up to a snapshot, for a backup, a clone or an export (docs/internals/backups.md).
+// How far it has got is all in `state`, so a later reader can continue from a copy of that.
 class ClusterReader {
  public:
   // Gets each page's records, when the keyspace's cursors cover them and nothing later. A page
@@ -22,9 +24,19 @@ class ClusterReader {
   // Which errors only mark their keyspace with a failure, so that the others are still read.
   enum class Tolerance : uint8_t { kNone, kOutages, kOutagesAndLostChanges };
 
+  struct Options {
+    // Only the keys from `begin` up to `end` are read. An empty `end` is no limit.
+    std::string begin{};
+    std::string end{};
+  };
+
   // The pointers must outlive it. It reads the keyspaces that `state` selects.
-  ClusterReader(ClusterLink* link, Manifest* state, uint64_t job_id, Sink sink)
-      : link_(link), state_(state), job_id_(job_id), sink_(std::move(sink)) {}
+  ClusterReader(ClusterLink* link, Manifest* state, uint64_t job_id, Sink sink, Options options)
+      : link_(link),
+        state_(state),
+        job_id_(job_id),
+        sink_(std::move(sink)),
+        options_(std::move(options)) {}
 
   // Registers the job, adds new keyspaces to the state, and removes dropped ones.
   absl::Status Begin(Tolerance tolerance = Tolerance::kNone);
@@ -72,6 +84,8 @@ class ClusterReader {
   absl::Status ReadUpTo(SavedKeyspace* keyspace, const kv::v1::KeyspaceSnapshot& snapshot);
   absl::Status Read(SavedKeyspace* keyspace, const Goal& goal);
   absl::Status Take(SavedKeyspace* keyspace, int partition, kv::v1::RecordPage page);
+  // Removes the records outside the range, and ends the keys at its end.
+  void Narrow(kv::v1::RecordPage* page) const;
   // Once one keyspace has used up the timeout, the others do not.
   [[nodiscard]] Patience patience() const {
     return suspects_.empty() ? Patience::kFull : Patience::kBrief;
@@ -82,6 +96,7 @@ class ClusterReader {
   Manifest* const state_;
   const uint64_t job_id_;
   const Sink sink_;
+  const Options options_;
   Tolerance tolerance_ = Tolerance::kNone;
   std::set<uint64_t> erased_;
   std::set<uint64_t> dropped_;   // since Begin; they may come back

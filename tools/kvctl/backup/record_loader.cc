@@ -18,18 +18,23 @@ constexpr size_t kLoadOverheadBytes = 192;
 constexpr uint64_t kFirstLoadBytes = uint64_t{256} << 10;
 constexpr uint64_t kLoadedBytesPerLoad = 128;
 
-// Turns the group time at which the record expires into the time that it has left.
-void CountExpiryFrom(uint64_t now_us, kv::v1::StoredRecord* record) {
+}  // namespace
+
+void CountExpiryFromCursor(const SavedKeyspace& source, kv::v1::StoredRecord* record) {
+  if (record->expiry_us() == 0) {
+    return;
+  }
+  const uint64_t hash = HashOfKey(record->key(), RoutingRuleOf(source.policy()));
+  const auto partition = static_cast<int>(PartitionOfHash(hash, source.policy().partitions()));
+  const uint64_t now_us = source.partitions(partition).time_us();
   if (record->expiry_us() > now_us) {
     record->set_ttl_ms((record->expiry_us() - now_us + 999) / 1000);
-  } else if (record->expiry_us() != 0) {
+  } else {
     record->set_deleted(true);
     record->clear_value();
   }
   record->clear_expiry_us();
 }
-
-}  // namespace
 
 RecordLoader::RecordLoader(ClusterLink* link, Target target, bool paced)
     : link_(link),
@@ -55,8 +60,7 @@ absl::Status RecordLoader::Add(const SavedKeyspace& source, kv::v1::StoredRecord
   if (++number_ <= partition.loaded) {
     return absl::OkStatus();
   }
-  const auto from = static_cast<int>(PartitionOfHash(hash, source.policy().partitions()));
-  CountExpiryFrom(source.partitions(from).time_us(), &record);
+  CountExpiryFromCursor(source, &record);
   record.set_number(number_);
   const size_t bytes = BytesOf(record) + kLoadOverheadBytes;
   *partition.next.add_records() = std::move(record);

@@ -9,6 +9,10 @@
 
 namespace quorate::kvctl {
 
+// Turns the group time at which the record expires into the time that it has left at its
+// partition's cursor. One that has none left becomes a deletion.
+void CountExpiryFromCursor(const SavedKeyspace& source, kv::v1::StoredRecord* record);
+
 // Fills one hidden keyspace with a sequence of records. It numbers them, and each partition stores
 // the last number that it has. So a loader that is given the same sequence again sends only the
 // rest, and no late or repeated request can undo a later record.

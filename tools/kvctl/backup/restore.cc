@@ -383,13 +383,14 @@ absl::StatusOr<SavedKeyspace> Clone(ClusterLink* link, const std::string& from,
   Manifest state;
   state.add_names(from);
   std::optional<RecordLoader> loader;
-  ClusterReader reader(link, &state, job_id, [&loader](const auto& source, auto page) {
+  const auto load = [&loader](const auto& source, auto page) {
     absl::Status status;
     for (kv::v1::StoredRecord& record : *page.mutable_records()) {
       status = status.ok() ? loader->Add(source, std::move(record)) : status;
     }
     return status;
-  });
+  };
+  ClusterReader reader(link, &state, job_id, load, {});
   absl::Status status = reader.Begin();
   if (status = status.ok() ? reader.CheckAllFound() : status; !status.ok()) {
     return status;

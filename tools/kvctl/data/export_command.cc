@@ -7,6 +7,8 @@
 
 #include "common/status_macros.h"
 #include "fmt/format.h"
+#include "tools/kvctl/admin/replica_statuses.h"
+#include "tools/kvctl/backup/snapshot_scan.h"
 #include "tools/kvctl/cli/commands.h"
 #include "tools/kvctl/data/range_scanner.h"
 #include "tools/kvctl/output/json.h"
@@ -17,16 +19,40 @@ namespace {
 
 constexpr uint32_t kExportPageBytes = 2u << 20;
 
-absl::Status Export(Context& context, const ScanFlags& flags) {
+struct ExportFlags : ScanFlags {
+  bool skips_snapshot = false;
+};
+
+absl::StatusOr<bool> TakesSnapshot(Context& context, const ExportFlags& flags,
+                                   const RangeScanner& scanner) {
+  if (flags.skips_snapshot ||
+      (context.options().typed_flags.contains("--read") && flags.read != "linearizable")) {
+    return false;
+  }
+  const auto state = context.client()->GetClusterState(context.admin_options());
+  RETURN_IF_ERROR(context.Check(state));
+  const client::KeyspaceInfo* const known = FindKeyspace(state.state, flags.keyspace);
+  if (known != nullptr && known->policy.replication == client::Replication::kQuorum) {
+    return false;
+  }
+  // What a scan refuses, such as a Redis keyspace or a wrong range, is refused in the same words.
+  client::ScanOptions probe{.timeout = context.options().timeout, .limit = 1, .keys_only = true};
+  RETURN_IF_ERROR(SetRead(flags, &probe));
+  RETURN_IF_ERROR(context.Check(scanner.keyspace().Scan(scanner.range(), probe)));
+  return true;
+}
+
+absl::Status Export(Context& context, const ExportFlags& flags) {
   RangeScanner scanner(context, flags);
   RETURN_IF_ERROR(scanner.Open(/*newest=*/true));
+  ASSIGN_OR_RETURN(const bool takes_snapshot, TakesSnapshot(context, flags, scanner));
   // Restored into a keyspace like this one, a key that is to stay would get the keyspace's ttl.
   const Ttl without_expiry = scanner.has_ttl() ? Ttl(client::kNeverExpires) : Ttl();
   const bool is_csv = flags.format == "csv";
   std::string_view head = is_csv ? kRecordCsvHead : "";
   std::string lines;
   uint64_t records = 0;
-  absl::Status status = scanner.Run(kExportPageBytes, [&](Entries& entries) -> absl::Status {
+  const auto write = [&](Entries& entries) -> absl::Status {
     lines += std::exchange(head, "");
     for (client::ScanEntry& entry : entries) {
       if (is_csv && !entry.siblings.empty()) {
@@ -49,16 +75,21 @@ absl::Status Export(Context& context, const ScanFlags& flags) {
     std::fflush(stdout);
     lines.erase(0, ready);
     return absl::OkStatus();
-  });
+  };
+  absl::Status status = takes_snapshot ? ScanSnapshot(context, flags.keyspace, scanner.range(),
+                                                      kExportPageBytes, write)
+                                       : scanner.Run(kExportPageBytes, write);
   context.Write(lines);
   if (status.ok() && std::fflush(stdout) == 0 && std::ferror(stdout) == 0) {
-    context.Warn("this is not a snapshot; `kvctl backup create` saves one moment");
+    if (!takes_snapshot) {
+      context.Warn("this is not a snapshot: its pages are of different moments");
+    }
     fmt::print(stderr, "{} records exported\n", records);
   }
   return status;
 }
 
-absl::Status RunExport(Context& context, const ScanFlags& flags) {
+absl::Status RunExport(Context& context, const ExportFlags& flags) {
   absl::Status status = Export(context, flags);
   if (!status.ok() && ReportOf(status).code != kExitUsage && isatty(STDOUT_FILENO) == 0) {
     context.Write(flags.format == "csv"
@@ -71,15 +102,17 @@ absl::Status RunExport(Context& context, const ScanFlags& flags) {
 }  // namespace
 
 void AddExportCommand(Command& root) {
-  auto& flags = root.NewFlags<ScanFlags>();
-  Command& command =
-      root.Add("export", "Export records as JSON lines or CSV; not a snapshot: see backup",
-               RunExport, flags);
+  auto& flags = root.NewFlags<ExportFlags>();
+  Command& command = root.Add("export", "Export records as JSON lines or CSV", RunExport, flags);
   AddRangeFlags(command, flags);
   command.Flag("--format", &flags.format, "import reads both")
       .NoEnvironment()
       .OneOf({"jsonl", "csv"})
       .Default("jsonl");
+  command
+      .Flag("--no-snapshot", &flags.skips_snapshot,
+            "needs only the right to read, but may cut a transaction")
+      .NoEnvironment();
   command.examples = {
       {"kvctl export orders > orders.jsonl", "write a file for import"},
       {"kvctl export orders --format csv > orders.csv", "write one for spreadsheets too"}};
