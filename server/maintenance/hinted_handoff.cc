@@ -61,7 +61,8 @@ bool HintedHandoff::HasNone(uint64_t keyspace_id, uint64_t epoch) const {
 
 bool HintedHandoff::AreCounted() const {
   const auto view = parts_.view->Get();
-  return last_epoch_ > 0 || view == nullptr || !KeepsHints(view->state());
+  const bool has_unseen = parts_.store->bytes() != 0 && hints() == 0;
+  return (last_epoch_ > 0 && !has_unseen) || view == nullptr || !KeepsHints(view->state());
 }
 
 uint64_t HintedHandoff::AppliedHere() const {

@@ -29,7 +29,8 @@ void HintStore::Serve(OwnerRequest request, MonotonicTime deadline,
     done(RefusedFor(absl::StatusCode::kUnavailable, "it takes no hints for the partition"));
     return;
   }
-  if (request.has_merge()) {
+  const bool writes = request.has_merge();
+  if (writes) {
     if (!Reserve(request.merge().key().size() + request.merge().value().size())) {
       done(RefusedFor(absl::StatusCode::kResourceExhausted, "its hint store is full"));
       return;
@@ -47,7 +48,11 @@ void HintStore::Serve(OwnerRequest request, MonotonicTime deadline,
   // If the process paused after the check above, the keyspace may have left `sloppy`, and the hint
   // would be ignored. The same applies to a probe that waits for the write.
   ServeOwner(parts_.host, parts_.clock, std::move(request), deadline,
-             [this, group, epoch, done = std::move(done)](OwnerAnswer answer) mutable {
+             [this, group, epoch, writes, done = std::move(done)](OwnerAnswer answer) mutable {
+               // A scan may have begun after the reservation and missed the hint. This keeps
+               // bytes() above 0 until a later one, so that a backup does not take the store for
+               // empty.
+               bytes_ += writes ? 1 : 0;
                if (!TakesHints(parts_.view->Get().get(), group, epoch)) {
                  answer = RefusedFor(absl::StatusCode::kUnavailable, "it takes no hints any more");
                  answer.set_unknown(true);

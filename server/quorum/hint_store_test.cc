@@ -63,7 +63,7 @@ TEST_F(HintStoreTest, ALookGivesBackWhatIsGoneButNotWhatWasTakenMeanwhile) {
   EXPECT_TRUE(Takes(80));
   EXPECT_FALSE(Takes(30));
   const uint64_t before = store_.bytes();
-  EXPECT_TRUE(Takes(20));
+  EXPECT_TRUE(Takes(19));  // and one more byte, once it is stored
   store_.Settle(before, /*found=*/10);
   EXPECT_EQ(store_.bytes(), 30u);
   EXPECT_FALSE(Takes(71));

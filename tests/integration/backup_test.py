@@ -315,6 +315,40 @@ class BackupTest(ClusterTest):
         self.assertIn("lacks cache", self.kvctl("restore", self.store, "--replicas", "1", code=INCOMPLETE).errors)
         self.assertEqual(self.cluster.export("orders"), {"k": "v"})
 
+    def test_a_backup_has_the_writes_that_stand_ins_took_or_says_that_it_may_not(self):
+        self.start(3)
+        self.cluster.create_keyspace("carts", "--replication", "quorum", "--on-partition", "sloppy",
+                                     "--partitions", "1", replicas=1)
+        self.assert_code(DONE, self.cluster.kvctl_again("put", "carts", "anna", "old"))
+        address = {each["id"]: each["address"] for each in self.cluster.status()["nodes"]}
+        owner_id, = self.kvctl("locate", "carts", "anna").json()["nodes"]
+        owner, *others = sorted(self.cluster.nodes, key=lambda node: node.address != address[owner_id])
+        self.kvctl("health", "--wait", f"{PATIENCE_S}s")
+        owner.stop()
+        self.assert_code(DONE, self.cluster.kvctl_again("put", "carts", "anna", "new", endpoints=others))
+
+        def holders():
+            return [node for node in others if "quorate_hints 0" not in node.get("/metrics")[1].splitlines()]
+
+        wait_until(holders, PATIENCE_S, "the hint is counted")
+        stand_in = holders()[0]
+        stand_in.stop()
+        owner.start()
+        owner.wait_ready()
+        create = ("backup", "create", self.store)
+
+        def names_the_flag():
+            result = self.cluster.kvctl(*create, timeout=2, endpoints=[owner])
+            self.assertNotEqual(result.code, DONE)
+            return "--without-hints" in result.errors
+
+        wait_until(names_the_flag, PATIENCE_S, "the backup fails for the silent node")
+        self.assert_code(DONE, self.cluster.kvctl_again(*create, "--without-hints"))
+        stand_in.start()
+        self.assert_code(DONE, self.cluster.kvctl_again(*create))
+        self.kvctl("restore", self.store, "--as", "copy")
+        self.assertEqual(self.cluster.export("copy"), {"anna": "new"})
+
     def test_jobs_are_listed_and_ended(self):
         self.start(1)
         self.cluster.create_keyspace("orders")

@@ -262,6 +262,7 @@ void AddSavingCommands(Command& backup, BackupFlags& flags) {
         ->Flag("--encrypt-to KEY", &flags.writer.recipients,
                "a public key of age, or a file of them; may be repeated")
         .NotEmpty();
+    AddHintsFlag(*command, &flags.writer.skips_hints);
     AddRateFlag(*command, &flags.bytes_per_second);
   }
   follow.Flag("--interval TIME", &flags.interval, "the time between snapshots")

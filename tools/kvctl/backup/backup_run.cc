@@ -42,6 +42,13 @@ Option& AddRetentionFlags(Command& command, RetentionFlags& flags) {
                       "keep what a restore to that long ago needs");
 }
 
+void AddHintsFlag(Command& command, bool* skips_hints) {
+  command
+      .Flag("--without-hints", skips_hints,
+            "accept that sloppy keyspaces lack the writes that only stand-ins hold")
+      .NoEnvironment();
+}
+
 void AddIdentityFlag(Command& command, std::string* identity) {
   // The file is read only once, since it may be a pipe.
   const Option::Parse read = [identity](const std::string& path) -> std::string {

@@ -35,6 +35,7 @@ absl::StatusOr<Retention> RetentionOf(const RetentionFlags& flags);
 // Adds the argument URL and the flags for S3.
 void AddStoreFlags(Command& command, StoreFlags& flags);
 void AddRateFlag(Command& command, uint64_t* bytes_per_second);
+void AddHintsFlag(Command& command, bool* skips_hints);
 void AddIdentityFlag(Command& command, std::string* identity);
 // Returns --keep-for.
 Option& AddRetentionFlags(Command& command, RetentionFlags& flags);

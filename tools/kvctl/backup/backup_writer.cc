@@ -77,7 +77,7 @@ void BackupWriter::Open(std::string backup, Manifest state) {
   reader_.emplace(
       link_, &state_, JobOf(backup_),
       [this](const auto& keyspace, const auto& page) { return Add(keyspace, page); },
-      ClusterReader::Options());
+      ClusterReader::Options{.skips_hints = options_.skips_hints});
 }
 
 void BackupWriter::OpenNew() {

@@ -27,6 +27,7 @@ class BackupWriter {
     // More files begin a new full backup, since a restore holds the listing of one in memory.
     size_t followed_files_max = 250'000;
     uint64_t seed = 0;
+    bool skips_hints = false;  // as in ClusterReader::Options
   };
 
   struct Saved {

@@ -8,6 +8,8 @@
 #include "fmt/format.h"
 #include "proto/error_detail.h"
 #include "proto/keyspace_settings.h"
+#include "proto/regions.h"
+#include "tools/kvctl/admin/node_statuses.h"
 #include "tools/kvctl/backup/file_names.h"
 #include "tools/kvctl/cli/context.h"
 
@@ -32,6 +34,29 @@ std::vector<SavedKeyspace*> KeyspacesToPause(Manifest* state) {
     }
   }
   return keyspaces;
+}
+
+// Returns why a node may still hold hints, or "" if none does. The nodes in `cleared` were seen
+// without any before, and more are added.
+std::string HintHolder(const NodeStatuses& answers, const kv::v1::KeyspacePolicy& policy,
+                       std::set<uint64_t>* cleared) {
+  const auto may_store = [&policy](const client::Node& node) {
+    return !node.removed && AllowsRegion(policy, RegionOfZone(node.zone));
+  };
+  const bool has_stand_ins =
+      std::ranges::count_if(answers.state.nodes, may_store) > policy.replicas();
+  std::string why;
+  for (const client::Node& node : answers.state.nodes) {
+    const client::NodeStatus* const status = answers.StatusOf(node.id);
+    if (status == nullptr ? !has_stand_ins || !may_store(node)
+                          : status->hints == 0 && !status->hints_uncounted) {
+      cleared->insert(node.id);
+    } else if (!cleared->contains(node.id)) {
+      why = fmt::format("node {} {}", node.id,
+                        status == nullptr ? "does not answer" : "has hints to deliver");
+    }
+  }
+  return why;
 }
 
 }  // namespace
@@ -75,7 +100,12 @@ absl::Status ClusterReader::Reconcile(Additions additions) {
                               &kv::v1::Keyspace::keyspace_id) == 0;
   });
   auto& keyspaces = *state_->mutable_keyspaces();
+  sloppy_.clear();
   for (const kv::v1::Keyspace& keyspace : now.keyspaces()) {
+    if (keyspace.policy().on_partition() == kv::v1::ON_PARTITION_SLOPPY ||
+        keyspace.change().from().on_partition() == kv::v1::ON_PARTITION_SLOPPY) {
+      sloppy_.insert(keyspace.keyspace_id());
+    }
     const auto known =
         std::ranges::find(keyspaces, keyspace.keyspace_id(), &SavedKeyspace::keyspace_id);
     if (known != keyspaces.end() && known->generation() != keyspace.generation()) {
@@ -154,6 +184,34 @@ absl::Status ClusterReader::CheckAllFound() const {
   return absl::OkStatus();
 }
 
+absl::Status ClusterReader::AwaitHints(const SavedKeyspace& keyspace) {
+  if (options_.skips_hints || !IsRestorable(keyspace) ||
+      !sloppy_.contains(keyspace.keyspace_id())) {
+    return absl::OkStatus();
+  }
+  const ClusterLink::Options& limits = link_->options();
+  const MonotonicTime deadline =
+      link_->Now() + (patience() == Patience::kFull
+                          ? limits.timeout
+                          : std::min(limits.brief_timeout, limits.timeout));
+  std::set<uint64_t> cleared;
+  for (;; link_->SleepUntil(link_->Now() + kAskForHintsEvery)) {
+    NodeStatuses answers;
+    const std::string why = AskNodes(*link_, &answers).ok()
+                                ? HintHolder(answers, keyspace.policy(), &cleared)
+                                : "the nodes cannot be asked";
+    if (why.empty()) {
+      return absl::OkStatus();
+    }
+    if (link_->Now() >= deadline) {
+      return absl::AbortedError(
+          fmt::format("{}, so some writes to {} may be only at stand-ins; --without-hints copies "
+                      "what the owners have",
+                      why, keyspace.name()));
+    }
+  }
+}
+
 absl::Status ClusterReader::CopyKeys() {
   absl::Status status;
   while (status.ok() && std::ranges::any_of(state_->keyspaces(), IsBeingCopied)) {
@@ -165,6 +223,7 @@ absl::Status ClusterReader::CopyKeys() {
       if (!HasSnapshots(keyspace) &&
           std::ranges::none_of(keyspace.partitions(), &PartitionCursor::era)) {
         keyspace.set_scanned_from(TimeText(link_->WallNow()));
+        status = status.ok() ? Tolerate(&keyspace, AwaitHints(keyspace)) : status;
       }
       status = status.ok() ? Tolerate(&keyspace, Read(&keyspace, keys)) : status;
     }

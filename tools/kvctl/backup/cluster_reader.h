@@ -28,6 +28,7 @@ class ClusterReader {
     // Only the keys from `begin` up to `end` are read. An empty `end` is no limit.
     std::string begin{};
     std::string end{};
+    bool skips_hints = false;  // a sloppy keyspace may lack the writes that only stand-ins hold
   };
 
   // The pointers must outlive it. It reads the keyspaces that `state` selects.
@@ -59,6 +60,7 @@ class ClusterReader {
   // Far below the hour for which replicas keep changes.
   static constexpr Duration kCatchUpEvery = std::chrono::minutes(5);
   static constexpr Duration kWarnBehindEvery = std::chrono::minutes(1);
+  static constexpr Duration kAskForHintsEvery = std::chrono::milliseconds(250);
   static constexpr size_t kReadsAtOnce = 4;
   static constexpr int kRoundsMax = 4;
 
@@ -76,6 +78,8 @@ class ClusterReader {
   absl::Status Remove(absl::FunctionRef<bool(const SavedKeyspace&)> is_gone);
   // Marks the keyspace and returns OK if the error is tolerated.
   absl::Status Tolerate(SavedKeyspace* keyspace, const absl::Status& status);
+  // Waits until the owners have every write that stand-ins had taken before the call.
+  absl::Status AwaitHints(const SavedKeyspace& keyspace);
   absl::Status CopyKeys();
   absl::StatusOr<kv::v1::TakeSnapshotResponse> SnapshotOf(
       const std::vector<SavedKeyspace*>& keyspaces);
@@ -98,6 +102,7 @@ class ClusterReader {
   const Sink sink_;
   const Options options_;
   Tolerance tolerance_ = Tolerance::kNone;
+  std::set<uint64_t> sloppy_;  // or still changing from that
   std::set<uint64_t> erased_;
   std::set<uint64_t> dropped_;   // since Begin; they may come back
   std::set<uint64_t> suspects_;  // they may have failed this snapshot or the one before

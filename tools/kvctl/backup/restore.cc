@@ -390,7 +390,7 @@ absl::StatusOr<SavedKeyspace> Clone(ClusterLink* link, const std::string& from,
     }
     return status;
   };
-  ClusterReader reader(link, &state, job_id, load, {});
+  ClusterReader reader(link, &state, job_id, load, {.skips_hints = shape.skips_hints});
   absl::Status status = reader.Begin();
   if (status = status.ok() ? reader.CheckAllFound() : status; !status.ok()) {
     return status;

@@ -20,6 +20,7 @@ struct NewShape {
   uint64_t budget_bytes = 0;
   bool evict_only_ttl = false;
   kv::v1::RegionChange regions{};
+  bool skips_hints = false;  // for a clone; as in ClusterReader::Options
 };
 
 struct RestoreOptions {

@@ -309,6 +309,7 @@ void AddKeyspaceCloneCommand(Command& keyspace) {
   clone.Argument("TO", &flags.to, "the new keyspace");
   AddShapeFlags(clone, flags.shape);
   AddCacheFlags(clone, flags.shape, "FROM");
+  AddHintsFlag(clone, &flags.shape.skips_hints);
   AddRateFlag(clone, &flags.bytes_per_second);
   clone.examples = {{"kvctl keyspace clone orders staging", "copy it while it serves"}};
 }
