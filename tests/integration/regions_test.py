@@ -134,5 +134,53 @@ class HttpTest(ClusterTest):
         self.assert_code(CANNOT_SERVE, nodes.kvctl("scan", "carts", "--quorum", "each"))
 
 
+class LostRegionTest(ClusterTest):
+    """The region eu is out of reach, while us takes five writes. The tests share that outage."""
+
+    @classmethod
+    def setUpClass(cls):
+        nodes = cls.nodes = cluster.Cluster(4)
+        cls.addClassCleanup(nodes.close)
+        cls.eu, cls.us = nodes.nodes[:2], nodes.nodes[2:]
+        cls.start(nodes.nodes)
+        nodes.kvctl_again("init", endpoints=cls.eu[:1])
+        for node in nodes.nodes:
+            node.wait_ready()
+        nodes.create_keyspace("carts", "--partitions", "1", "--replication", "quorum", "--regions", "eu=2,us=2",
+                              "--read", "local", "--write", "local", replicas=4)
+        nodes.create_keyspace("orders", "--partitions", "1", "--regions", "eu=2,us=1", "--read", "any")
+        for name, *words in (("quick", "--read", "one", "--write", "one"), ("sloppy", "--on-partition", "sloppy")):
+            nodes.create_keyspace(name, "--partitions", "1", "--replication", "quorum", *words)
+            nodes.kvctl_again("put", name, "k", "v")
+            wait_until(lambda: nodes.kvctl("count", name, output="plain").output == "1\n", PATIENCE_S, "it counts")
+        cls.token = os.path.join(nodes.folder, "token")
+        nodes.kvctl_again("watch", "orders", "--until-ready", "--resume-file", cls.token)
+        for node in cls.eu:
+            node.kill()
+        for number in range(5):
+            nodes.kvctl_again("--region", "us", "put", "carts", f"anna/{number}", "tea", endpoints=cls.us)
+
+    @classmethod
+    def start(cls, nodes):
+        for node in nodes:
+            node.start("--zone", f"{'eu' if node in cls.eu else 'us'}/{node.name}")
+        for node in nodes:
+            node.wait_up()
+
+    def in_us(self, *words, **options):
+        return self.nodes.kvctl("--region", "us", *words, endpoints=self.us, **options)
+
+    def test_count_and_del_fail_and_name_the_flag_that_accepts_less(self):
+        for words, flag in ((("count", "carts"), "--quorum local"), (("count", "orders"), "--read any"),
+                            (("count", "quick"), "--quorum 1"), (("count", "sloppy"), "--quorum 1"),
+                            (("del", "carts", "--prefix", "anna/", "--yes"), "--quorum local")):
+            refused = self.in_us(*words, timeout=1)
+            self.assertNotEqual(refused.code, DONE, refused)
+            self.assertIn(flag + " accepts", refused.errors)
+        self.assertEqual(self.in_us("count", "orders", "--read", "any").json(), {"count": 0})
+        self.assertEqual(self.in_us("del", "carts", "--prefix", "anna/", "--dry-run", "--quorum", "local").json(),
+                         {"counted": 5, "deleted": 0})
+
+
 if __name__ == "__main__":
     cluster.main()

@@ -18,14 +18,16 @@ namespace quorate::kvctl {
 namespace {
 
 // Adds those that are gone to *deleted.
-absl::Status DeleteEntries(Context& context, const client::Keyspace& keyspace, Entries& entries,
+absl::Status DeleteEntries(Context& context, const RangeScanner& scanner, Entries& entries,
                            uint64_t* deleted) {
   for (size_t next = 0; next < entries.size();) {
     client::BatchOperations operations;
     while (next < entries.size() && operations.all().size() < client::kBatchOperationsMax) {
       operations.Delete(std::move(entries[next++].key));
     }
-    client::BatchResult result = keyspace.Batch(operations, {.timeout = context.options().timeout});
+    // With siblings, a delete at fewer owners would miss values that the scan has found.
+    client::BatchResult result = scanner.keyspace().Batch(
+        operations, {.timeout = context.options().timeout, .quorum = scanner.quorum()});
     for (const client::BatchOperationResult& each : result.operations) {
       *deleted += each.ok() ? 1 : 0;
     }
@@ -43,8 +45,9 @@ absl::Status RunDeletePrefix(Context& context, const DataFlags& flags) {
   scan.keyspace = flags.keyspace;
   scan.prefix = flags.prefix.value_or("");
   scan.keys_only = true;
+  scan.quorum = flags.quorum;
   RangeScanner scanner(context, std::move(scan));
-  RETURN_IF_ERROR(scanner.Open(/*newest=*/true));
+  RETURN_IF_ERROR(scanner.OpenForAllWrites());
   // An empty prefix usually comes from an unset shell variable.
   if (scanner.range().prefix.empty()) {
     return UsageError(
@@ -64,7 +67,7 @@ absl::Status RunDeletePrefix(Context& context, const DataFlags& flags) {
   WaitNotice notice(context);
   const auto remove = [&](Entries& entries) {
     notice.Report([&] { return fmt::format("{} of {} keys removed", deleted, count); });
-    return DeleteEntries(context, scanner.keyspace(), entries, &deleted);
+    return DeleteEntries(context, scanner, entries, &deleted);
   };
   absl::Status status = deletes ? scanner.Run(0, remove) : absl::OkStatus();
   if (context.brief()) {
@@ -134,7 +137,7 @@ void AddDelCommand(Command& root) {
   del.Flag("--prefix TEXT", &flags.prefix, "delete all keys with this prefix, after confirmation")
       .NoEnvironment()
       .Excludes({"KEY", "--if-present", "--if-value", "--if-version", "--replaces", "--request-id",
-                 "--session-file", "--quorum"});
+                 "--session-file"});
   del.Flag("--yes", &flags.yes, "skip the confirmation").NoEnvironment().Needs("--prefix");
   del.Flag("--dry-run", &flags.dry_run, "only count the keys").Needs("--prefix");
   del.examples = {{"kvctl del orders 'cart{anna}'", "succeeds even if the key is missing"},

@@ -178,7 +178,7 @@ void AddConsistencyFlags(Command& command, DataFlags& flags) {
 void AddQuorumFlag(Command& command, ReadFlags& flags) {
   command
       .Flag("--quorum", &flags.quorum,
-            "quorum keyspaces: require more replicas than the policy does")
+            "quorum keyspaces: how many replicas must answer, at least the policy's")
       .OneOf(QuorumNames());
 }
 

@@ -1,11 +1,16 @@
 #include "tools/kvctl/data/range_scanner.h"
 
+#include <algorithm>
 #include <cstdio>
 #include <functional>
+#include <string>
+#include <string_view>
 #include <utility>
 
+#include "client/src/admin/policy_knobs.h"
 #include "common/status_macros.h"
 #include "fmt/format.h"
+#include "tools/kvctl/admin/node_statuses.h"
 #include "tools/kvctl/admin/replica_statuses.h"
 #include "tools/kvctl/cli/byte_argument.h"
 #include "tools/kvctl/data/key_flags.h"
@@ -14,6 +19,39 @@
 #include "tools/kvctl/output/wait_notice.h"
 
 namespace quorate::kvctl {
+namespace {
+
+// Returns the read quorum that meets the owners of every acknowledged write.
+client::QuorumSize QuorumThatMeetsWrites(const client::KeyspaceInfo& keyspace) {
+  const client::Policy& policy = keyspace.policy;
+  if (client::HasRegionalQuorums(policy)) {
+    return policy.write_quorum == client::QuorumSize::kEach ? client::QuorumSize::kLocal
+                                                            : client::QuorumSize::kEach;
+  }
+  const client::Policy& older = keyspace.change ? keyspace.change->from : policy;
+  const uint32_t written = std::min(client::OwnersIn(policy.write_quorum, policy),
+                                    client::OwnersIn(older.write_quorum, policy));
+  return policy.on_partition == client::OnPartition::kSloppy
+             ? client::QuorumSize::kAll
+             : static_cast<client::QuorumSize>(policy.replicas + 1 - written);
+}
+
+// No scan finds the writes that stand-ins keep for the owners of a sloppy keyspace.
+absl::Status CheckNoHintsWait(Context& context, std::string_view way_out) {
+  ASSIGN_OR_RETURN(const NodeStatuses answers, AskNodes(context));
+  for (const client::Node& node : answers.state.nodes) {
+    const client::NodeStatus* const status = answers.StatusOf(node.id);
+    if (status == nullptr ? !node.drained : status->hints != 0 || status->hints_uncounted) {
+      return CommandError(
+          kExitCannotServe, "cannot-serve",
+          fmt::format("node {} {} writes that their owners do not have yet{}", node.id,
+                      status == nullptr ? "does not answer, and may keep" : "may keep", way_out));
+    }
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace
 
 absl::Status RangeScanner::Open(bool newest) {
   const Encoding encoding = context_.options().encoding;
@@ -40,6 +78,34 @@ absl::Status RangeScanner::Open(bool newest) {
   return SetRead(flags_, &options_);
 }
 
+absl::Status RangeScanner::OpenForAllWrites() {
+  RETURN_IF_ERROR(Open(/*newest=*/false));
+  const auto state = client_->GetClusterState(context_.admin_options());
+  RETURN_IF_ERROR(context_.Check(state));
+  // A keyspace that this state does not have yet may use Raft.
+  const client::KeyspaceInfo* const known = FindKeyspace(state.state, flags_.keyspace);
+  if (known == nullptr || known->policy.replication != client::Replication::kQuorum) {
+    if (flags_.read.empty()) {
+      options_.read = client::ReadMode::kLinearizable;
+      way_out_ =
+          context_.command() == "count" ? "; --read any accepts a replica that is behind" : "";
+    }
+    return absl::OkStatus();
+  }
+  if (!flags_.quorum.empty()) {
+    return absl::OkStatus();
+  }
+  const client::Policy& policy = known->policy;
+  options_.quorum = QuorumThatMeetsWrites(*known);
+  if (!client::ReadsSeeAllWrites(policy)) {
+    way_out_ = client::HasRegionalQuorums(policy)
+                   ? "; --quorum local accepts missing the keys that only other regions have"
+                   : "; --quorum 1 accepts missing the keys that the policy's reads would miss";
+  }
+  return policy.on_partition == client::OnPartition::kSloppy ? CheckNoHintsWait(context_, way_out_)
+                                                             : absl::OkStatus();
+}
+
 absl::Status RangeScanner::Run(uint32_t page_bytes,
                                const std::function<absl::Status(Entries&)>& on_page) {
   client::ScanOptions options = options_;
@@ -49,6 +115,10 @@ absl::Status RangeScanner::Run(uint32_t page_bytes,
     client::ScanPage page = keyspace().Scan(range_, options);
     if (!page.ok()) {
       std::fflush(stdout);
+      if (!way_out_.empty() && IsTransient(page.reason)) {
+        page.status =
+            absl::Status(page.status.code(), std::string(page.status.message()) + way_out_);
+      }
       return context_.Check(page);
     }
     RETURN_IF_ERROR(on_page(page.entries));

@@ -36,11 +36,14 @@ class RangeScanner {
 
   // With `newest`, scans of a Raft keyspace are linearizable unless --read says otherwise.
   absl::Status Open(bool newest);
+  // Like Open, for scans that must find every acknowledged write unless a flag asks for less.
+  absl::Status OpenForAllWrites();
   // Passes each page to `on_page` until that fails or the limit is reached. May be called again.
   absl::Status Run(uint32_t page_bytes, const std::function<absl::Status(Entries&)>& on_page);
   absl::Status Count(uint64_t* count);
 
   [[nodiscard]] const client::ScanRange& range() const { return range_; }
+  [[nodiscard]] client::QuorumSize quorum() const { return options_.quorum; }
   // Whether the keyspace has a default ttl. Valid only after Open(true).
   [[nodiscard]] bool has_ttl() const { return has_ttl_; }
   [[nodiscard]] client::Keyspace keyspace() const { return client_->keyspace(flags_.keyspace); }
@@ -52,6 +55,7 @@ class RangeScanner {
   client::ScanRange range_;
   client::ScanOptions options_;
   bool has_ttl_ = false;
+  std::string way_out_;  // ends the message of a scan that found too few replicas
 };
 
 }  // namespace quorate::kvctl

@@ -25,7 +25,7 @@ absl::Status RunCount(Context& context, ScanFlags flags) {
   flags.keys_only = true;
   RangeScanner scanner(context, std::move(flags));
   uint64_t count = 0;
-  RETURN_IF_ERROR(scanner.Open(/*newest=*/false));
+  RETURN_IF_ERROR(scanner.OpenForAllWrites());
   RETURN_IF_ERROR(scanner.Count(&count));
   if (context.json() || context.format() == Format::kCsv) {
     context.PrintRow({"count"}, {{"count", count}});
