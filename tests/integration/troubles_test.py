@@ -20,6 +20,7 @@ from metrics_test import ALERTS, parse, promtool
 sys.path.append(os.path.join(TREE, "tests", "faults"))
 
 import clocks  # noqa: E402
+import proxies  # noqa: E402
 import syscalls  # noqa: E402
 
 needs_namespace = unittest.skipUnless(wired.is_inside(), "missing capability: network-namespaces")
@@ -146,6 +147,25 @@ class LostNodeTest(ClusterTest):
                 self.assert_code(CANNOT_SERVE, failed)
         self.assertIn("0 of 3 nodes ready", self.kvctl("status", output="table").output)
         wait_until(lambda: "not ready" in self.row_of(1), PATIENCE_S, "its row says so")
+
+
+class SlowFollowerTest(ClusterTest):
+
+    def test_health_waits_for_a_follower_that_is_behind(self):
+        nodes = self.new_cluster(3)
+        proxies.start(nodes, lambda node: None)
+        nodes.create_keyspace("t", "--partitions", "1")
+        self.assert_code(DONE, nodes.kvctl_again("put", "t", "k", "1"))
+        leader = nodes.kvctl_again("locate", "t", "k").json()["leader_node"]
+        address = next(each["address"] for each in nodes.status()["nodes"] if each["id"] != leader)
+        (slow,) = (node for node in nodes.nodes if node.address == address)
+        others = [node for node in nodes.nodes if node is not slow]
+        mend = slow.suffer("cut", others)
+        self.assert_code(DONE, nodes.kvctl_again("put", "t", "k", "2", endpoints=others))
+        wait_until(lambda: "a replica is still catching up in 1 partition: t/0" in nodes.kvctl("health").output,
+                   PATIENCE_S, "health says so")
+        mend()
+        wait_until(lambda: "catching up" not in nodes.kvctl("health").output, PATIENCE_S, "it has caught up")
 
 
 class MachineTest(ClusterTest):

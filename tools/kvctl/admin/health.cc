@@ -73,6 +73,12 @@ class Holdings {
     });
   }
 
+  [[nodiscard]] bool HasVoterBehind(const client::Partition& partition) const {
+    return std::ranges::any_of(partition.replicas, [this](auto replica) {
+      return answers_.behind.contains(replica.incarnation);
+    });
+  }
+
   // A node that did not list its replicas may lead.
   [[nodiscard]] bool LacksLeader(const client::Partition& partition) const {
     return !led_.contains(partition.group_id) &&
@@ -125,6 +131,7 @@ enum class Shortage : uint8_t {
   kSome,
   kSnapshot,
   kReadReplica,
+  kBehind,
   kNothing
 };
 
@@ -153,10 +160,11 @@ Shortage ShortageWith(size_t sound, const client::Policy& policy,
   if (holdings.AwaitsSnapshot(partition)) {
     return Shortage::kSnapshot;
   }
-  return policy.read_replicas.empty() || holdings.SoundOf(readers, /*needs_room=*/true) >=
-                                             client::ReplicasOf({.regions = policy.read_replicas})
-             ? Shortage::kNothing
-             : Shortage::kReadReplica;
+  if (!policy.read_replicas.empty() && holdings.SoundOf(readers, /*needs_room=*/true) <
+                                           client::ReplicasOf({.regions = policy.read_replicas})) {
+    return Shortage::kReadReplica;
+  }
+  return holdings.HasVoterBehind(partition) ? Shortage::kBehind : Shortage::kNothing;
 }
 
 // Replicas on exhausted disks still vote and have their data, so they call for no recovery.
@@ -192,6 +200,8 @@ std::string ShortageText(Shortage lack, size_t count) {
       return fmt::format("a replica waits for a snapshot in {}", partitions);
     case Shortage::kReadReplica:
       return partitions + " short of read replicas";
+    case Shortage::kBehind:
+      return fmt::format("a replica is still catching up in {}", partitions);
     case Shortage::kSome:
     case Shortage::kNothing:
       break;
@@ -208,7 +218,7 @@ void AddPartitionFindings(const NodeStatuses& answers, std::vector<Finding>* fin
       // Each copy and each restore begins with partitions that have no leader yet.
       if (const Shortage lack = ShortageOf(keyspace.policy, partition, holdings);
           lack != Shortage::kNothing &&
-          (!is_hidden || (lack != Shortage::kLeader && lack != Shortage::kReadReplica))) {
+          (!is_hidden || (lack != Shortage::kLeader && lack < Shortage::kReadReplica))) {
         lacking[{is_hidden, lack}].push_back(
             fmt::format("{}/{}", keyspace.name, partition.partition));
       }

@@ -1,7 +1,10 @@
 #include "tools/kvctl/admin/node_statuses.h"
 
 #include <algorithm>
+#include <array>
+#include <map>
 #include <optional>
+#include <set>
 #include <utility>
 
 #include "absl/status/status.h"
@@ -17,6 +20,9 @@ namespace {
 constexpr std::chrono::seconds kStatusTimeoutMax(2);
 // The resolver waits so long for a name server that is down, also if the hosts file has the name.
 constexpr std::chrono::milliseconds kResolveTimeMax(2500);
+// Under writes a follower is always a little behind. So it gets these pauses, a second in all, to
+// reach the index that its leader had at the first look.
+constexpr std::array kCatchUpPausesMs = {20, 180, 800};
 
 client::AdminOptions OptionsWithin(Duration timeout) {
   return {.timeout = std::min<Duration>(timeout, kStatusTimeoutMax)};
@@ -168,6 +174,50 @@ Table NodeRows(const NodeStatuses& answers, const NodeStatuses* before, bool for
   return table;
 }
 
+// Returns the applied index of its leader for each voter of a keyspace, by incarnation.
+std::map<uint64_t, uint64_t> IndexesToReach(const ReplicaStatuses& replicas) {
+  std::map<uint64_t, uint64_t> indexes;
+  for (const auto& [node, listed] : replicas) {
+    for (const client::ReplicaStatus& leader : listed.replicas) {
+      if (leader.role != client::ReplicaRole::kLeader || leader.keyspace.empty()) {
+        continue;
+      }
+      for (const uint64_t voter : leader.voters) {
+        if (!std::ranges::contains(leader.awaiting_snapshot, voter)) {
+          indexes[voter] = std::max(indexes[voter], leader.applied_index);
+        }
+      }
+    }
+  }
+  return indexes;
+}
+
+void FindVotersBehind(ClusterLink& link, NodeStatuses* answers) {
+  const std::map<uint64_t, uint64_t> indexes = IndexesToReach(answers->replicas);
+  std::set<uint64_t> to_ask;  // nodes
+  const auto look = [&](const ReplicaStatuses& replicas) {
+    to_ask.clear();
+    for (const auto& [node, listed] : replicas) {
+      for (const client::ReplicaStatus& replica : listed.replicas) {
+        const auto index = indexes.find(replica.incarnation);
+        if (index != indexes.end() && replica.applied_index < index->second) {
+          answers->behind.insert(replica.incarnation);
+          to_ask.insert(node);
+        } else {
+          answers->behind.erase(replica.incarnation);
+        }
+      }
+    }
+  };
+  look(answers->replicas);
+  for (size_t i = 0; i < kCatchUpPausesMs.size() && !to_ask.empty(); ++i) {
+    link.SleepUntil(link.Now() + std::chrono::milliseconds(kCatchUpPausesMs.at(i)));
+    std::vector<client::Node> nodes = answers->state.nodes;
+    std::erase_if(nodes, [&to_ask](const auto& node) { return !to_ask.contains(node.id); });
+    look(AskReplicas(link, nodes, "", /*checksum=*/false));
+  }
+}
+
 }  // namespace
 
 size_t ReplicasAt(const client::ClusterState& state, uint64_t node_id) {
@@ -270,6 +320,7 @@ client::Result AskForHealth(ClusterLink& link, NodeStatuses* answers) {
     answers->tasks = std::move(listed.tasks);
     answers->advice = std::move(listed.advice);
   }
+  FindVotersBehind(link, answers);
   return asked;
 }
 

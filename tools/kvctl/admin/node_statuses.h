@@ -3,7 +3,9 @@
 #define TOOLS_KVCTL_ADMIN_NODE_STATUSES_H_
 
 #include <chrono>
+#include <cstdint>
 #include <functional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -25,6 +27,8 @@ struct NodeStatuses {
   std::vector<client::ClusterTask> tasks;
   std::vector<std::string> advice{};
   client::HiddenKinds hidden{};
+  // The incarnations of voters that did not reach their leader's applied index within a second.
+  std::set<uint64_t> behind{};
 
   [[nodiscard]] std::vector<client::KeyspaceInfo> VisibleKeyspaces() const;
   // Returns null if the node did not answer.
@@ -38,7 +42,8 @@ client::AdminOptions OptionsForStatus(Duration timeout, const std::string& addre
 
 // Fetches the cluster state and each node's status. It fails if no node gives the state.
 client::Result AskNodes(ClusterLink& link, NodeStatuses* answers);
-// The same, with each node's replicas, and the meta leader's tasks if it answers.
+// The same, with each node's replicas, which of them are behind, and the meta leader's tasks if it
+// answers.
 client::Result AskForHealth(ClusterLink& link, NodeStatuses* answers);
 // Runs one of these two for a command.
 absl::StatusOr<NodeStatuses> AskNodes(Context& context,
