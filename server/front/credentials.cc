@@ -21,7 +21,8 @@ std::shared_ptr<const internal::v1::Caller> CallerOf(Credentials credentials) {
   if (credentials.is_other_account && credentials.certificate_name.empty()) {
     caller->set_certificate_name(kOtherAccount);
   }
-  caller->set_region(std::string(IsRegionWord(credentials.region) ? credentials.region : ""));
+  // A malformed name is kept as one, so that a `local` quorum refuses it.
+  caller->set_region(std::string(credentials.region.substr(0, kRegionNameBytesMax + 1)));
   caller->set_has_token(credentials.authorization.has_value());
   const std::string_view header = credentials.authorization.value_or("");
   if (header.size() > kScheme.size() &&

@@ -1,12 +1,15 @@
 // NodeKeyValueService: quorum keyspaces.
+#include <algorithm>
 #include <iterator>
 #include <string>
 #include <type_traits>
 #include <utility>
 
+#include "common/status_macros.h"
 #include "fmt/format.h"
 #include "proto/condition.h"
 #include "proto/error_detail.h"
+#include "proto/regions.h"
 #include "server/cluster/state/keyspace_policy.h"
 #include "server/quorum/quorum_view.h"
 #include "server/service/batch_plan.h"
@@ -46,6 +49,22 @@ absl::Status CheckLinearizableRead(const kv::v1::RequestHeader& header,
                                   header.keyspace()));
 }
 
+// The home serves the regions without owners. A mistyped region must not pass for one of those: its
+// writes would be missing from the `local` reads of the region that was meant.
+absl::Status CheckRegionExists(const ClusterView& view, const kv::v1::Keyspace& keyspace,
+                               const std::string& region) {
+  if (std::ranges::any_of(view.state().nodes(), [&region](const auto& record) {
+        return RegionOfZone(record.node().zone()) == region;
+      })) {
+    return absl::OkStatus();
+  }
+  return InvalidField(
+      "region", fmt::format("no node is in {}, and {} has local quorums in {}; name one of these "
+                            "regions, or none to use the first",
+                            IsRegionWord(region) ? region : "a region of that name",
+                            keyspace.name(), RegionsText(keyspace.policy().regions())));
+}
+
 }  // namespace
 
 absl::Status NodeKeyValueService::NeedsRaft(const kv::v1::Keyspace& keyspace,
@@ -76,8 +95,14 @@ absl::StatusOr<QuorumPartition> NodeKeyValueService::QuorumPartitionOf(
   // A delete without a context removes the siblings that a read would show.
   const bool reads = use == Use::kRead || (use == Use::kBlindDelete && KeepsSiblings(policy) &&
                                            policy.read_quorum() == kv::v1::QUORUM_SIZE_EACH);
-  return QuorumPartitionIn(*admitted.view, *admitted.keyspace, placement,
-                           {.size = asked, .region = admitted.region, .writes = !reads});
+  QuorumPartition partition =
+      QuorumPartitionIn(*admitted.view, *admitted.keyspace, placement,
+                        {.size = asked, .region = admitted.region, .writes = !reads});
+  if (!partition.region.empty() && !admitted.region.empty() &&
+      partition.region != admitted.region) {
+    RETURN_IF_ERROR(CheckRegionExists(*admitted.view, *admitted.keyspace, admitted.region));
+  }
+  return partition;
 }
 
 absl::Status NodeKeyValueService::CheckQuorumMode(const Admitted& admitted,

@@ -3,11 +3,12 @@
 import json
 import os
 import subprocess
+import urllib.error
 import urllib.request
 
 import cluster
 import libraries
-from cluster import CANNOT_SERVE, DONE, PATIENCE_S, ClusterTest, run, wait_until
+from cluster import CANNOT_SERVE, DONE, PATIENCE_S, REFUSED, ClusterTest, run, wait_until
 
 KVCTL = os.path.join(cluster.BIN, "kvctl")
 REGIONS = ("eu", "us", "ap")
@@ -128,6 +129,14 @@ class HttpTest(ClusterTest):
         self.assertEqual(counted_region(2, "GET", "&region=us"), "us")
         self.assertEqual(counted_region(1, "PUT", ""), "eu")
         self.assertIsNone(counted_region(1, "GET", "&quorum=each"))
+        for mistyped in ("us-est", "us/1"):
+            with self.assertRaises(urllib.error.HTTPError) as refused:
+                counted_region(1, "PUT", "&region=" + mistyped)
+            with refused.exception as answer:
+                self.assertEqual(answer.code, 400)
+        refusal = nodes.kvctl_again("--region", "us-est", "get", "carts", "k")
+        self.assert_code(REFUSED, refusal)
+        self.assertIn("no node is in us-est", refusal.errors)
         for node in nodes.nodes[1::2]:
             node.kill()
         self.assert_code(DONE, nodes.kvctl_again("scan", "carts"))
