@@ -61,6 +61,7 @@ absl::Status Resume(std::string_view bytes, WatchPlan* plan) {
     return InvalidField("resume_token", "does not fit the keyspace's partitions");
   }
   plan->token = std::move(token);
+  plan->resumes = true;
   plan->first_partition = PartitionOfHash(plan->routing_hash.value_or(0), plan->token.partitions);
   return absl::OkStatus();
 }

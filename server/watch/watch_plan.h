@@ -23,6 +23,7 @@ struct WatchPlan {
   uint32_t first_partition = 0;
   WatchToken token{};
   bool fail_on_gap = false;
+  bool resumes = false;  // the request had a resume token
   // The resume token came from an earlier keyspace of the same name.
   bool begins_with_gap = false;
 

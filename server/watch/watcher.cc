@@ -1,6 +1,8 @@
 #include "server/watch/watcher.h"
 
 #include <algorithm>
+#include <optional>
+#include <ranges>
 #include <utility>
 
 #include "fmt/format.h"
@@ -30,6 +32,8 @@ constexpr Duration kSlowPollTimeout = std::chrono::minutes(5);
 // Answers share a message only up to this, which keeps it below gRPC's default limit of 4 MiB.
 constexpr size_t kMessageBytesMax = size_t{3} << 20;
 constexpr Duration kUnreadLong = std::chrono::seconds(1);
+// With the tick that ends it, this is within the time that clients give a node to answer.
+constexpr Duration kFirstMessageWaitMax = std::chrono::milliseconds(750);
 
 absl::Status WatchError(kv::v1::Reason reason, const std::string& message) {
   return MakeError(reason, kv::v1::OUTCOME_NOT_DONE, message);
@@ -40,6 +44,18 @@ absl::Status WatchError(kv::v1::Reason reason, const std::string& message) {
 Watcher::Watcher(const WatcherContext* context, WatchPlan plan)
     : context_(*context), plan_(std::move(plan)), gap_(plan_.begins_with_gap) {
   Begin();
+  if (!plan_.resumes) {
+    return;
+  }
+  // The token may be of any age, so its partitions count as stalled until a replica serves them.
+  // Otherwise each node of a region that is cut off would in turn report the watch as served.
+  const auto first_asked = std::views::take(unstarted_, kLanesAtOnce);
+  for (size_t i = 0; i < lanes_.size(); ++i) {
+    lanes_[i].unconfirmed = plan_.token.cursors[i].phase() != WatchCursor::PHASE_FIRST_PAGE ||
+                            std::ranges::contains(first_asked, i);
+    unconfirmed_ += lanes_[i].unconfirmed ? 1 : 0;
+  }
+  first_message_by_ = context_.clock->Now() + kFirstMessageWaitMax;
 }
 
 size_t Watcher::weight() const { return lanes_.size() * WeightOf(plan_.poll); }
@@ -49,7 +65,7 @@ void Watcher::Begin() {
   idle_.clear();
   behind_.clear();
   paused_.clear();
-  paging_ = incomplete_ = stalled_ = drained_ = 0;
+  paging_ = incomplete_ = stalled_ = unconfirmed_ = drained_ = 0;
   lanes_.assign(plan_.token.cursors.size(), Lane());
   for (size_t i = 0; i < lanes_.size(); ++i) {
     const WatchCursor::Phase phase = plan_.token.cursors[i].phase();
@@ -110,6 +126,7 @@ void Watcher::End(const absl::Status& why) {
   ForgetPolls();
   context_.budget->Release(std::exchange(handed_bytes_, 0) + std::exchange(outbox_bytes_, 0));
   outbox_.Clear();
+  first_message_by_.reset();
   ended_ = why;
   Deliver();
 }
@@ -380,6 +397,7 @@ void Watcher::OnAnswer(size_t lane, ChangesResponse answer) {
   if (answer.result() == ChangesResponse::RESULT_SERVED) {
     own.choice.Served(node);
     stalled_ -= std::exchange(own.stalled, false) ? 1 : 0;
+    unconfirmed_ -= std::exchange(own.unconfirmed, false) ? 1 : 0;
     Take(lane, std::move(answer));
   } else if (answer.result() == ChangesResponse::RESULT_AHEAD) {
     ended_ = InvalidField(
@@ -456,7 +474,12 @@ void Watcher::Deliver() {
     return;
   }
   const MonotonicTime now = context_.clock->Now();
-  if (outbox_.events().empty() && !ended_.ok()) {
+  const bool is_early = unconfirmed_ != 0 && first_message_by_ && now < *first_message_by_;
+  if (is_early && ended_.ok()) {
+    return;
+  }
+  const bool is_first = std::exchange(first_message_by_, std::nullopt).has_value();
+  if (outbox_.events().empty() && !ended_.ok() && !is_first) {
     ForgetPolls();
     std::exchange(reply_, nullptr)(ended_);
     return;
@@ -466,8 +489,8 @@ void Watcher::Deliver() {
   }
   kv::v1::WatchResponse message = std::exchange(outbox_, {});
   message.set_resume_token(EncodeWatchToken(plan_.token));
-  for (size_t i = 0; stalled_ != 0 && i < lanes_.size(); ++i) {
-    if (lanes_[i].stalled) {
+  for (size_t i = 0; stalled_ + unconfirmed_ != 0 && !is_early && i < lanes_.size(); ++i) {
+    if (lanes_[i].stalled || lanes_[i].unconfirmed) {
       message.add_stalled_partitions(plan_.first_partition + static_cast<uint32_t>(i));
     }
   }

@@ -7,6 +7,7 @@
 #include <deque>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -84,6 +85,7 @@ class Watcher : public std::enable_shared_from_this<Watcher> {
     size_t needed_bytes = 0;
     bool paging = false;  // it is listing its current state
     bool stalled = false;
+    bool unconfirmed = false;   // the watch was resumed, and no replica has served this lane since
     bool detour_works = false;  // the last answer came while a detour was new
   };
 
@@ -129,6 +131,7 @@ class Watcher : public std::enable_shared_from_this<Watcher> {
   size_t fetching_ = 0;
   size_t incomplete_ = 0;  // lanes that are not in PHASE_CHANGES
   size_t stalled_ = 0;
+  size_t unconfirmed_ = 0;
   // The partitions are former ones, and all open polls were sent since that was known.
   bool draining_ = false;
   size_t drained_ = 0;  // lanes that have reached the end of such a partition
@@ -139,6 +142,8 @@ class Watcher : public std::enable_shared_from_this<Watcher> {
   kv::v1::WatchResponse outbox_;
   size_t outbox_bytes_ = 0;
   size_t handed_bytes_ = 0;  // of the last message, until the next is asked for
+  // Set until a resumed watch has sent its first message, which waits so long for its lanes.
+  std::optional<MonotonicTime> first_message_by_;
   MonotonicTime next_progress_{};
   MonotonicTime handed_at_{};
   Callback<kv::v1::WatchResponse> reply_;

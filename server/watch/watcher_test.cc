@@ -190,6 +190,28 @@ TEST_F(WatcherTest, APollThatIsNeverAnsweredIsAskedAgainAndToldAsStalled) {
   EXPECT_EQ(message_.value_or(absl::UnknownError(""))->stalled_partitions_size(), 15);
 }
 
+TEST_F(WatcherTest, AResumedWatchCallsOnlyThePartitionsServedThatAReplicaHasServed) {
+  Open(/*from_now=*/true)->End(absl::CancelledError(""));
+  kv::v1::WatchRequest request;
+  request.set_from_now(true);
+  request.set_resume_token(message_.value_or(absl::UnknownError(""))->resume_token());
+  for (const int silent : {0, 2}) {
+    const auto watcher = std::make_shared<Watcher>(
+        &context_, PlanWatch("", *view_.Get()->keyspace("k"), request).value());
+    EXPECT_EQ(Next(*watcher), std::nullopt);
+    for (int left = kPartitions; left > silent; --left) {
+      Answer();
+    }
+    EXPECT_EQ(Told().has_value(), silent == 0);
+    time_.RunFor(std::chrono::seconds(1));
+    watcher->Tick(time_.Now());
+    time_.RunDue();
+    ASSERT_TRUE(Told().has_value());
+    EXPECT_EQ(message_.value_or(absl::UnknownError(""))->stalled_partitions_size(), silent);
+    watcher->End(absl::CancelledError(""));
+  }
+}
+
 TEST_F(WatcherTest, APollOverABusyLinkIsWaitedFor) {
   const auto watcher = Open(/*from_now=*/true);
   for (int tick = 0; tick < 40; ++tick) {

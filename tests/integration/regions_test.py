@@ -190,6 +190,13 @@ class LostRegionTest(ClusterTest):
         self.assertEqual(self.in_us("del", "carts", "--prefix", "anna/", "--dry-run", "--quorum", "local").json(),
                          {"counted": 5, "deleted": 0})
 
+    def test_a_resumed_watch_is_stalled_and_never_served(self):
+        command = self.nodes.kvctl_command("watch", "orders", "--resume-file", self.token, endpoints=self.us)
+        with subprocess.Popen(["timeout", str(PATIENCE_S), *command], stderr=subprocess.PIPE) as watch:
+            first = watch.stderr.readline()
+            watch.terminate()
+        self.assertIn(b'"state":"stalled"', first)
+
 
 if __name__ == "__main__":
     cluster.main()
