@@ -197,6 +197,11 @@ class LostRegionTest(ClusterTest):
             watch.terminate()
         self.assertIn(b'"state":"stalled"', first)
 
+    def test_staleness_counts_the_writes_that_never_arrive(self):
+        wait_until(lambda: self.in_us("staleness", "carts").json()["writes"], PATIENCE_S, "a write is sampled")
+        curves = {each["region"]: each["curve"] for each in self.in_us("staleness", "carts").json()["regions"]}
+        self.assertEqual({point["estimate"] for point in curves["eu"]}, {0})
+
 
 if __name__ == "__main__":
     cluster.main()

@@ -230,8 +230,12 @@ RequestSample AssumedRead(const RequestSample& write, size_t turn, const Samples
       ReplicaSample& asked = *read.add_replicas();
       asked.set_node_id(replica.node_id());
       asked.set_read_replica(replica.read_replica());
-      if (&replica == &own || link.has_arrived_us()) {
-        asked.set_arrived_us(&replica == &own ? 0 : link.arrived_us() - write.sent_us());
+      // Replicas that all missed the write may be cut off together, and answer each other's reads.
+      // If such reads counted as failures, the writes that they miss would drop out of the curve.
+      const bool is_beside =
+          &replica == &own || (!own.has_arrived_us() && !replica.has_arrived_us());
+      if (is_beside || link.has_arrived_us()) {
+        asked.set_arrived_us(is_beside ? 0 : link.arrived_us() - write.sent_us());
         asked.set_answered_us(2 * asked.arrived_us());
       }
     }
