@@ -6,6 +6,7 @@ import os
 import shutil
 import subprocess
 import unittest
+import unittest.mock
 
 import cluster
 import wired
@@ -55,6 +56,21 @@ class PressureTest(ClusterTest):
         wait_until(lambda: nodes.kvctl("put", "config", "a", "2").code == DONE, PATIENCE_S, "values are taken")
         for node in nodes.nodes:
             self.assertNotIn("No space left", node.log())
+
+    @needs_namespace
+    def test_a_replica_on_an_exhausted_disk_leaves_stale_reads_to_the_others(self):
+        with unittest.mock.patch.dict(os.environ, KVD_BALLAST_BYTES_MAX="0"):
+            nodes = self.start_on_small_disks(3)
+        full = nodes.nodes[2]
+        with open(os.path.join(full.data_dir, "other"), "wb") as file:
+            os.posix_fallocate(file.fileno(), 0, shutil.disk_usage(full.data_dir).free - 300_000)
+
+        def read_there():
+            return nodes.kvctl_again("get", "config", "a", "--read", "any", endpoints=[full], output="raw").output
+
+        wait_until(lambda: "\nquorate_disk_level 3\n" in full.get("/metrics")[1], PATIENCE_S, "the disk is exhausted")
+        self.assert_code(DONE, nodes.kvctl_again("put", "config", "a", "2" * 100_000))
+        wait_until(lambda: read_there() != "1", PATIENCE_S, "the new value is read")
 
     @needs_namespace
     def test_a_redis_queue_that_has_filled_the_disk_drains(self):

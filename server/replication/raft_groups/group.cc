@@ -39,6 +39,16 @@ raft::RaftConfig ConfigOf(const HostContext& context, const ReplicaSpec& spec) {
   return config;
 }
 
+// On an exhausted disk a replica drops the entries that its leader goes on committing. Without a
+// live leader that has room, no replica is known to be newer, and it serves what it has.
+bool FindsOldData(const ReadRequest& read, const ImpairedNodes& nodes, NodeId self, NodeId leader) {
+  const auto is_exhausted = [&nodes](NodeId node) {
+    return ImpairmentOf(nodes, node).disk.level == DiskLevel::kExhausted;
+  };
+  return read.applied_from == raft::LogIndex() && !read.group().IsZero() && is_exhausted(self) &&
+         !leader.IsZero() && !is_exhausted(leader) && !ImpairmentOf(nodes, leader).dead;
+}
+
 }  // namespace
 
 Group::Group(HostContext* context, DeadlineQueue* deadlines, const ImpairedNodes* impaired,
@@ -246,6 +256,8 @@ void Group::ReadApplied(std::shared_ptr<ReadRequest> request) {
   if (AwaitsFirstData(spec_, node_.configuration(), /*has_applied=*/!handed_over_.IsZero())) {
     refusal = Refusal{.reason = kv::v1::REASON_NO_LEADER,
                       .message = "this replica is new, and has no data yet"};
+  } else if (!refusal && FindsOldData(*request, *impaired_, self_node_, NodeOf(node_.leader()))) {
+    refusal = NoRoomToApply();
   }
   if (refusal) {
     request->Refuse(*refusal);
