@@ -190,6 +190,10 @@ class LostRegionTest(ClusterTest):
         self.assertEqual(self.in_us("del", "carts", "--prefix", "anna/", "--dry-run", "--quorum", "local").json(),
                          {"counted": 5, "deleted": 0})
 
+    def test_health_names_the_region(self):
+        wait_until(lambda: "region eu is CUT OFF OR DOWN" in self.in_us("health").output, PATIENCE_S, "it is named")
+        self.assertNotIn("is kvd running", self.in_us("health").output)
+
     def test_a_resumed_watch_is_stalled_and_never_served(self):
         command = self.nodes.kvctl_command("watch", "orders", "--resume-file", self.token, endpoints=self.us)
         with subprocess.Popen(["timeout", str(PATIENCE_S), *command], stderr=subprocess.PIPE) as watch:

@@ -9,7 +9,9 @@
 #include "absl/functional/function_ref.h"
 #include "client/src/admin/policy_knobs.h"
 #include "fmt/format.h"
+#include "fmt/ranges.h"
 #include "proto/feature_level.h"
+#include "proto/regions.h"
 #include "tools/kvctl/admin/cluster_survivor.h"
 #include "tools/kvctl/admin/policy_text.h"
 #include "tools/kvctl/admin/region_outlook.h"
@@ -279,6 +281,55 @@ bool IsNeeded(const NodeStatuses& answers, const client::Node& node) {
                            ReplicasAt(answers.state, node.id) > 0);
 }
 
+// Returns whether the other regions that answer all miss the heartbeats of these nodes.
+bool IsUnheardOutside(const NodeStatuses& answers, const std::vector<uint64_t>& region) {
+  bool is_missed = false;
+  for (const client::NodeStatusResult& answer : answers.statuses) {
+    if (!answer.ok() || std::ranges::contains(region, answer.node.node_id)) {
+      continue;
+    }
+    for (const client::PeerView& peer : answer.node.peers) {
+      if (std::ranges::contains(region, peer.node_id)) {
+        if (peer.alive) {
+          return false;
+        }
+        is_missed = is_missed || answer.node.uptime_ms > kHeardWithinMs;
+      }
+    }
+  }
+  return is_missed;
+}
+
+// Names the regions that no other hears. Returns the silent nodes that this accounts for.
+std::set<uint64_t> AddRegionFindings(const NodeStatuses& answers, std::vector<Finding>* findings) {
+  std::map<std::string, std::vector<uint64_t>> regions;
+  for (const client::Node& node : answers.state.nodes) {
+    // A zone of one level need not stand for a region.
+    if (IsNeeded(answers, node) && node.zone.contains('/')) {
+      regions[std::string(RegionOfZone(node.zone))].push_back(node.id);
+    }
+  }
+  std::set<uint64_t> silent;
+  for (const auto& [name, nodes] : regions) {
+    if (!IsUnheardOutside(answers, nodes)) {
+      continue;
+    }
+    const bool runs = std::ranges::any_of(
+        nodes, [&](uint64_t node) { return answers.StatusOf(node) != nullptr; });
+    findings->push_back(
+        {Health::kDegraded,
+         runs ? fmt::format("region {} is CUT OFF: it runs, but no other region hears it",
+                            Printable(name))
+              : fmt::format("region {} is CUT OFF OR DOWN: neither kvctl nor the nodes that answer "
+                            "hear from node {}",
+                            Printable(name), fmt::join(nodes, ", "))});
+    if (!runs) {
+      silent.insert(nodes.begin(), nodes.end());
+    }
+  }
+  return silent;
+}
+
 std::string WaysToMakeRoom(const client::NodeStatus& status) {
   const uint64_t used =
       status.disk_total_bytes - std::min(status.disk_total_bytes, status.disk_free_bytes);
@@ -454,6 +505,7 @@ std::string_view NameOf(Health health) {
 
 std::vector<Finding> FindingsOf(const NodeStatuses& answers) {
   std::vector<Finding> findings;
+  const std::set<uint64_t> cut_off = AddRegionFindings(answers, &findings);
   AddPartitionFindings(answers, &findings);
   for (std::string& note : ClusterStateNotes(answers)) {
     findings.push_back({Health::kDegraded, std::move(note)});
@@ -463,7 +515,10 @@ std::vector<Finding> FindingsOf(const NodeStatuses& answers) {
   }
   uint64_t hints = 0;
   for (size_t i = 0; i < answers.statuses.size(); ++i) {
-    AddNodeFindings(answers, i, &findings);
+    const client::Node& node = answers.state.nodes[i];
+    if (!cut_off.contains(node.id) || HasSuccessor(answers, node)) {
+      AddNodeFindings(answers, i, &findings);
+    }
     hints += answers.statuses[i].node.hints;
   }
   AddLinkFindings(answers, &findings);
