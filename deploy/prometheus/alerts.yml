@@ -98,6 +98,16 @@ groups:
           action: >-
             Reads of sloppy keyspaces may miss these writes. Start the nodes that are down (kvctl
             status lists them), or give them up with kvctl node remove.
+      - alert: QuorateRegionBehind
+        expr: max by (job, keyspace, region) (quorate_region_behind_seconds) > 120
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            Region {{ $labels.region }} may have lacked writes to {{ $labels.keyspace }} for
+            {{ $value | humanizeDuration }}
+          action: >-
+            Its reads miss them, and they are lost if the region that took them is. kvctl health
+            says whether it is cut off. Once it is back, kvctl repair run speeds up catching up.
       - alert: QuorateReplicasReturning
         expr: quorate_returning_replicas > 0
         for: 1m

@@ -1,9 +1,11 @@
 #include "server/maintenance/repair_scheduler.h"
 
 #include <algorithm>
+#include <string_view>
 #include <tuple>
 #include <utility>
 
+#include "proto/regions.h"
 #include "server/cluster/state/keyspace_policy.h"
 #include "server/cluster/state/replica_specs.h"
 #include "server/cluster/state/state_lookup.h"
@@ -25,6 +27,17 @@ uint64_t MillisSince(MonotonicTime then, MonotonicTime now) {
       std::chrono::duration_cast<std::chrono::milliseconds>(now - then).count());
 }
 
+// Returns "" for a node in this one's region, or if the keyspace names no regions.
+std::string_view FarRegionOf(const ClusterView& view, const kv::v1::Keyspace& keyspace,
+                             const internal::v1::NodeRecord* node) {
+  const internal::v1::NodeRecord* const own = view.node(view.self());
+  if (keyspace.policy().regions().empty() || own == nullptr || node == nullptr) {
+    return "";
+  }
+  const std::string_view region = RegionOfZone(node->node().zone());
+  return region == RegionOfZone(own->node().zone()) ? "" : region;
+}
+
 }  // namespace
 
 RepairScheduler::RepairScheduler(Parts parts, const RepairOptions& options)
@@ -36,7 +49,12 @@ RepairScheduler::RepairScheduler(Parts parts, const RepairOptions& options)
            .help = "Keys that differed between two replicas and were repaired."})),
       bytes_(parts_.metrics->GetCounter(
           {.name = "quorate_repair_bytes_total",
-           .help = "Approximate bytes that anti-entropy repair sent and received."})) {}
+           .help = "Approximate bytes that anti-entropy repair sent and received."})),
+      region_behind_(parts_.metrics->GaugeFamily(
+          {.name = "quorate_region_behind_seconds",
+           .help = "Time for which all owners in another region may have lacked quorum writes "
+                   "stored here, from the loss of contact until repair has caught up.",
+           .labels = {"keyspace", "region"}})) {}
 
 void RepairScheduler::Start() {
   ticker_.Start(parts_.tools.context->control, clock_, kRepairTick, [this] { Tick(); });
@@ -44,6 +62,7 @@ void RepairScheduler::Start() {
 
 void RepairScheduler::Tick() {
   RefreshPairs();
+  PublishRegionsBehind();
   if (scope_.empty() && !pairs_.empty()) {
     scope_.Spawn(SweepDuePairs());
   }
@@ -106,6 +125,7 @@ void RepairScheduler::AddPairs(const ClusterView& view, const kv::v1::Keyspace& 
         pair.next_sweep = clock_->Now() + options_.interval * share / 1000;
       }
       pair.partition = std::move(partition);
+      pair.far_region = FarRegionOf(view, keyspace, node);
       if (keyspace.change().catching_up() && pair.policy_epoch < keyspace.policy_epoch()) {
         pair.policy_epoch = keyspace.policy_epoch();
         pair.forced = pair.urgent = true;
@@ -121,6 +141,43 @@ std::map<uint64_t, uint64_t> RepairScheduler::AppliedHere() const {
     applied.emplace(replica.group.value(), replica.applied_index);
   }
   return applied;
+}
+
+void RepairScheduler::PublishRegionsBehind() {
+  const MonotonicTime now = clock_->Now();
+  std::optional<std::map<uint64_t, uint64_t>> applied;
+  // A region has a partition's writes once any of its owners has them.
+  std::map<std::pair<std::vector<std::string>, uint64_t /*owner here*/>, Duration> least;
+  for (auto& [key, pair] : pairs_) {
+    if (pair.far_region.empty()) {
+      continue;
+    }
+    if (!parts_.tools.context->owners->SeemsAlive(pair.partition.owners[1].node)) {
+      if (!applied) {
+        applied = AppliedHere();
+      }
+      pair.missed_through = AppliedBy(key.first, *applied);
+    }
+    pair.missed_since = pair.missed_through > pair.equal_at
+                            ? std::optional(pair.missed_since.value_or(now))
+                            : std::nullopt;
+    const Duration behind = now - pair.missed_since.value_or(now);
+    Duration& lowest =
+        least.try_emplace({{pair.partition.keyspace, pair.far_region}, key.first}, behind)
+            .first->second;
+    lowest = std::min(lowest, behind);
+  }
+  for (auto& [labels, seconds] : behind_) {
+    seconds = 0;
+  }
+  for (const auto& [place, behind] : least) {
+    int64_t& seconds = behind_[place.first];
+    seconds = std::max<int64_t>(seconds, std::chrono::ceil<std::chrono::seconds>(behind).count());
+  }
+  for (const auto& [labels, seconds] : behind_) {
+    region_behind_.With(labels).Set(seconds);
+  }
+  std::erase_if(behind_, [](const auto& each) { return each.second == 0; });
 }
 
 bool RepairScheduler::IsDue(const Pair& pair, uint64_t applied, MonotonicTime now) const {

@@ -76,6 +76,12 @@ class RepairScheduler {
     uint64_t made_equal_for = 0;
     RepairSweep::Result total{};
     absl::Status status{};  // of the last sweep
+    // The other owner's region, if the keyspace names it and it is not this node's.
+    std::string far_region{};
+    // Since when that owner may lack writes of this one, because it could not be reached, and up to
+    // which local applied index.
+    std::optional<MonotonicTime> missed_since{};
+    uint64_t missed_through = 0;
   };
   using Key = std::pair<uint64_t /*owner here*/, uint64_t /*the other*/>;
   using Pairs = std::map<Key, Pair>;
@@ -84,6 +90,7 @@ class RepairScheduler {
   void RefreshPairs();
   void AddPairs(const ClusterView& view, const kv::v1::Keyspace& keyspace,
                 const kv::v1::PartitionPlacement& placement, Pairs* pairs) const;
+  void PublishRegionsBehind();
   Coroutine<> SweepDuePairs();
   Coroutine<> Sweep(Key key, uint64_t applied);
   struct SweepStart {
@@ -102,6 +109,9 @@ class RepairScheduler {
   const Clock* const clock_;
   Counter& keys_repaired_;
   Counter& bytes_;
+  MetricFamily<Gauge>& region_behind_;
+  // The seconds last published in it, by keyspace and region.
+  std::map<std::vector<std::string>, int64_t> behind_;
   uint64_t epoch_ = 0;  // of the view that pairs_ was built from
   Pairs pairs_;
   std::optional<RepairSweep> sweep_;  // the one in progress

@@ -206,6 +206,18 @@ class LostRegionTest(ClusterTest):
         curves = {each["region"]: each["curve"] for each in self.in_us("staleness", "carts").json()["regions"]}
         self.assertEqual({point["estimate"] for point in curves["eu"]}, {0})
 
+    def test_the_return_of_the_region_ends_its_lag(self):  # the last in the alphabet
+        def behind():
+            return [line for node in self.us for line in node.get("/metrics")[1].splitlines()
+                    if line.startswith('quorate_region_behind_seconds{keyspace="carts",region="eu"}')
+                    and not line.endswith(" 0")]
+
+        wait_until(lambda: len(behind()) == 2, PATIENCE_S, "both owners in us report it")
+        self.start(self.eu)
+        self.assertEqual(self.nodes.kvctl_again("--region", "eu", "count", "carts").json(), {"count": 5})
+        self.assert_code(DONE, self.nodes.kvctl_again("repair", "run", "carts"))
+        wait_until(lambda: not behind(), PATIENCE_S, "repair has caught up")
+
 
 if __name__ == "__main__":
     cluster.main()

@@ -282,6 +282,8 @@ class DeploymentTest(unittest.TestCase):
         age, cut_off = 'quorate_backup_age_seconds{instance="a"}', 'quorate_backup_age_seconds{instance="b"}'
         cases = [({none: 0, some: 0}, None), ({none: 1}, "PartitionsLost"), ({some: 1}, "PartitionsShort"),
                  ({"quorate_groups_without_leader": 1}, "GroupsWithoutLeader"),
+                 ({"quorate_region_behind_seconds": 60}, None),
+                 ({"quorate_region_behind_seconds": 180}, "RegionBehind"),
                  ({"quorate_peers": 2, "quorate_peers_alive": 2}, None),
                  ({"quorate_peers": 2, "quorate_peers_alive": 1}, "PeersMissing"),
                  ({"quorate_clock_offset_seconds": 0.5}, None), ({"quorate_clock_offset_seconds": 2}, "ClockOff"),
