@@ -2,7 +2,7 @@
 
 import unittest
 
-from cluster import DONE, PATIENCE_S, REFUSED, USAGE, ClusterTest, main, wait_until
+from cluster import CANNOT_SERVE, DONE, PATIENCE_S, REFUSED, USAGE, ClusterTest, main, wait_until
 
 
 class PolicyTest(ClusterTest):
@@ -45,6 +45,9 @@ class PolicyTest(ClusterTest):
         self.assertTrue(begun["changed"])
         self.assertFalse(begun["through"])
         self.assertIn(lost, begun["waits_for"])
+        counted = self.cluster.kvctl("count", "carts", endpoints=alive, timeout=1)
+        self.assert_code(CANNOT_SERVE, counted)
+        self.assertIn("only at stand-ins", counted.errors)
 
         def remove():
             return self.cluster.kvctl_again("node", "remove", str(lost), "--yes", endpoints=alive)

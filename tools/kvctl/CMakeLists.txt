@@ -16,7 +16,7 @@ quorate_sources(quorate_kvctl BUNDLE admin
   access/cert_directory.cc access/quota_command.cc access/user_command.cc admin/balance_command.cc
   admin/cluster_command.cc admin/cluster_link.cc admin/cluster_survivor.cc admin/conflicts_command.cc
   admin/disaster_recovery.cc admin/drop_command.cc admin/health.cc admin/health_command.cc admin/init_command.cc
-  admin/keyspace_alter.cc admin/keyspace_command.cc admin/keyspace_sizes.cc admin/node_command.cc
+  admin/hint_wait.cc admin/keyspace_alter.cc admin/keyspace_command.cc admin/keyspace_sizes.cc admin/node_command.cc
   admin/node_statuses.cc admin/partition_command.cc admin/partition_move_command.cc
   admin/partition_recover_command.cc admin/partition_survivor.cc admin/policy_flags.cc admin/policy_text.cc
   admin/region_flags.cc admin/region_outlook.cc admin/repair_command.cc admin/repartition.cc

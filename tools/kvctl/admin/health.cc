@@ -267,14 +267,6 @@ void AddLinkFindings(const NodeStatuses& answers, std::vector<Finding>* findings
   }
 }
 
-// Returns whether a newer node answers at its address, as after the loss of a disk.
-bool HasSuccessor(const NodeStatuses& answers, const client::Node& node) {
-  return std::ranges::any_of(answers.state.nodes, [&](const client::Node& other) {
-    return other.id > node.id && other.address == node.address &&
-           answers.StatusOf(other.id) != nullptr;
-  });
-}
-
 // A node that holds nothing may be off if it is drained, or has a successor.
 bool IsNeeded(const NodeStatuses& answers, const client::Node& node) {
   return !node.removed && ((!node.drained && !HasSuccessor(answers, node)) ||

@@ -324,6 +324,13 @@ client::Result AskForHealth(ClusterLink& link, NodeStatuses* answers) {
   return asked;
 }
 
+bool HasSuccessor(const NodeStatuses& answers, const client::Node& node) {
+  return std::ranges::any_of(answers.state.nodes, [&](const client::Node& other) {
+    return other.id > node.id && other.address == node.address &&
+           answers.StatusOf(other.id) != nullptr;
+  });
+}
+
 bool IsHeardByOthers(const NodeStatuses& answers, uint64_t node_id) {
   return std::any_of(answers.statuses.begin(), answers.statuses.end(), [node_id](const auto& each) {
     return std::any_of(each.node.peers.begin(), each.node.peers.end(), [node_id](const auto& peer) {

@@ -51,6 +51,8 @@ absl::StatusOr<NodeStatuses> AskNodes(Context& context,
                                                             NodeStatuses*) = AskNodes);
 std::vector<client::Node> NodesThatAnswer(const NodeStatuses& answers);
 
+// Returns whether a newer node answers at its address, as after the loss of a disk.
+bool HasSuccessor(const NodeStatuses& answers, const client::Node& node);
 // Returns whether some node gets heartbeats from this one.
 bool IsHeardByOthers(const NodeStatuses& answers, uint64_t node_id);
 

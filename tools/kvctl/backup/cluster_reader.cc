@@ -8,8 +8,7 @@
 #include "fmt/format.h"
 #include "proto/error_detail.h"
 #include "proto/keyspace_settings.h"
-#include "proto/regions.h"
-#include "tools/kvctl/admin/node_statuses.h"
+#include "tools/kvctl/admin/hint_wait.h"
 #include "tools/kvctl/backup/file_names.h"
 #include "tools/kvctl/cli/context.h"
 
@@ -34,29 +33,6 @@ std::vector<SavedKeyspace*> KeyspacesToPause(Manifest* state) {
     }
   }
   return keyspaces;
-}
-
-// Returns why a node may still hold hints, or "" if none does. The nodes in `cleared` were seen
-// without any before, and more are added.
-std::string HintHolder(const NodeStatuses& answers, const kv::v1::KeyspacePolicy& policy,
-                       std::set<uint64_t>* cleared) {
-  const auto may_store = [&policy](const client::Node& node) {
-    return !node.removed && AllowsRegion(policy, RegionOfZone(node.zone));
-  };
-  const bool has_stand_ins =
-      std::ranges::count_if(answers.state.nodes, may_store) > policy.replicas();
-  std::string why;
-  for (const client::Node& node : answers.state.nodes) {
-    const client::NodeStatus* const status = answers.StatusOf(node.id);
-    if (status == nullptr ? !has_stand_ins || !may_store(node)
-                          : status->hints == 0 && !status->hints_uncounted) {
-      cleared->insert(node.id);
-    } else if (!cleared->contains(node.id)) {
-      why = fmt::format("node {} {}", node.id,
-                        status == nullptr ? "does not answer" : "has hints to deliver");
-    }
-  }
-  return why;
 }
 
 }  // namespace
@@ -190,26 +166,13 @@ absl::Status ClusterReader::AwaitHints(const SavedKeyspace& keyspace) {
     return absl::OkStatus();
   }
   const ClusterLink::Options& limits = link_->options();
-  const MonotonicTime deadline =
-      link_->Now() + (patience() == Patience::kFull
-                          ? limits.timeout
-                          : std::min(limits.brief_timeout, limits.timeout));
-  std::set<uint64_t> cleared;
-  for (;; link_->SleepUntil(link_->Now() + kAskForHintsEvery)) {
-    NodeStatuses answers;
-    const std::string why = AskNodes(*link_, &answers).ok()
-                                ? HintHolder(answers, keyspace.policy(), &cleared)
-                                : "the nodes cannot be asked";
-    if (why.empty()) {
-      return absl::OkStatus();
-    }
-    if (link_->Now() >= deadline) {
-      return absl::AbortedError(
-          fmt::format("{}, so some writes to {} may be only at stand-ins; --without-hints copies "
-                      "what the owners have",
-                      why, keyspace.name()));
-    }
-  }
+  const absl::Status delivered = AwaitDeliveredHints(
+      *link_, keyspace.name(), keyspace.policy(),
+      patience() == Patience::kFull ? limits.timeout
+                                    : std::min(limits.brief_timeout, limits.timeout));
+  return delivered.ok() ? delivered
+                        : absl::AbortedError(std::string(delivered.message()) +
+                                             "; --without-hints copies what the owners have");
 }
 
 absl::Status ClusterReader::CopyKeys() {

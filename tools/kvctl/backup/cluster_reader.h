@@ -60,7 +60,6 @@ class ClusterReader {
   // Far below the hour for which replicas keep changes.
   static constexpr Duration kCatchUpEvery = std::chrono::minutes(5);
   static constexpr Duration kWarnBehindEvery = std::chrono::minutes(1);
-  static constexpr Duration kAskForHintsEvery = std::chrono::milliseconds(250);
   static constexpr size_t kReadsAtOnce = 4;
   static constexpr int kRoundsMax = 4;
 

@@ -4,12 +4,13 @@
 #include <cstdio>
 #include <functional>
 #include <string>
-#include <string_view>
 #include <utility>
 
 #include "client/src/admin/policy_knobs.h"
 #include "common/status_macros.h"
 #include "fmt/format.h"
+#include "tools/kvctl/admin/cluster_link.h"
+#include "tools/kvctl/admin/hint_wait.h"
 #include "tools/kvctl/admin/node_statuses.h"
 #include "tools/kvctl/admin/replica_statuses.h"
 #include "tools/kvctl/cli/byte_argument.h"
@@ -21,34 +22,28 @@
 namespace quorate::kvctl {
 namespace {
 
-// Returns the read quorum that meets the owners of every acknowledged write.
-client::QuorumSize QuorumThatMeetsWrites(const client::KeyspaceInfo& keyspace) {
-  const client::Policy& policy = keyspace.policy;
-  if (client::HasRegionalQuorums(policy)) {
-    return policy.write_quorum == client::QuorumSize::kEach ? client::QuorumSize::kLocal
-                                                            : client::QuorumSize::kEach;
-  }
-  const client::Policy& older = keyspace.change ? keyspace.change->from : policy;
-  const uint32_t written = std::min(client::OwnersIn(policy.write_quorum, policy),
-                                    client::OwnersIn(older.write_quorum, policy));
-  return policy.on_partition == client::OnPartition::kSloppy
-             ? client::QuorumSize::kAll
-             : static_cast<client::QuorumSize>(policy.replicas + 1 - written);
+// While the policy changes, writes under the former one still count.
+const client::Policy& FormerPolicy(const client::KeyspaceInfo& keyspace) {
+  return keyspace.change ? keyspace.change->from : keyspace.policy;
 }
 
-// No scan finds the writes that stand-ins keep for the owners of a sloppy keyspace.
-absl::Status CheckNoHintsWait(Context& context, std::string_view way_out) {
-  ASSIGN_OR_RETURN(const NodeStatuses answers, AskNodes(context));
-  for (const client::Node& node : answers.state.nodes) {
-    const client::NodeStatus* const status = answers.StatusOf(node.id);
-    if (status == nullptr ? !node.drained : status->hints != 0 || status->hints_uncounted) {
-      return CommandError(
-          kExitCannotServe, "cannot-serve",
-          fmt::format("node {} {} writes that their owners do not have yet{}", node.id,
-                      status == nullptr ? "does not answer, and may keep" : "may keep", way_out));
-    }
+bool MayHaveHints(const client::KeyspaceInfo& keyspace) {
+  return keyspace.policy.on_partition == client::OnPartition::kSloppy ||
+         FormerPolicy(keyspace).on_partition == client::OnPartition::kSloppy;
+}
+
+// Returns the read quorum that meets the owners of every acknowledged write.
+client::QuorumSize QuorumThatMeetsWrites(const client::KeyspaceInfo& keyspace) {
+  using enum client::QuorumSize;
+  const client::Policy& policy = keyspace.policy;
+  const client::Policy& former = FormerPolicy(keyspace);
+  if (client::HasRegionalQuorums(policy)) {
+    return policy.write_quorum == kEach && former.write_quorum == kEach ? kLocal : kEach;
   }
-  return absl::OkStatus();
+  const uint32_t written = std::min(client::OwnersIn(policy.write_quorum, policy),
+                                    client::OwnersIn(former.write_quorum, policy));
+  return MayHaveHints(keyspace) ? kAll
+                                : static_cast<client::QuorumSize>(policy.replicas + 1 - written);
 }
 
 }  // namespace
@@ -97,13 +92,21 @@ absl::Status RangeScanner::OpenForAllWrites() {
   }
   const client::Policy& policy = known->policy;
   options_.quorum = QuorumThatMeetsWrites(*known);
-  if (!client::ReadsSeeAllWrites(policy)) {
+  if (!client::ReadsSeeAllWrites(policy) || !client::ReadsSeeAllWrites(FormerPolicy(*known))) {
     way_out_ = client::HasRegionalQuorums(policy)
                    ? "; --quorum local accepts missing the keys that only other regions have"
                    : "; --quorum 1 accepts missing the keys that the policy's reads would miss";
   }
-  return policy.on_partition == client::OnPartition::kSloppy ? CheckNoHintsWait(context_, way_out_)
-                                                             : absl::OkStatus();
+  if (!MayHaveHints(*known)) {
+    return absl::OkStatus();
+  }
+  kv::v1::KeyspacePolicy wire;
+  client::ToWire(policy, &wire);
+  ClusterLink link = LinkOf(context_);
+  const absl::Status delivered = AwaitDeliveredHints(link, known->name, wire, options_.timeout);
+  return delivered.ok() ? delivered
+                        : CommandError(kExitCannotServe, "cannot-serve",
+                                       std::string(delivered.message()) + way_out_);
 }
 
 absl::Status RangeScanner::Run(uint32_t page_bytes,
