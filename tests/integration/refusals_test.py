@@ -220,6 +220,14 @@ class PlainGrpcTest(OneNodeTest):
         self.assert_code(DONE, self.nodes.kvctl_again("keyspace", "undrop", "dropped"))
         self.assertEqual(self.nodes.kvctl_again("get", "dropped", "k").json()["value"], "v")
 
+    def test_exports_leave_jobs_for_backups(self):
+        self.keyspace("busy")
+        for job in range(1, 13):
+            self.administer("RegisterBackup", names=["busy"], job_id=job)
+        self.assert_says(REFUSED, self.nodes.kvctl("export", "busy"), "12 other exports and backups", "--no-snapshot")
+        store = os.path.join(self.nodes.folder, "backups")
+        self.assert_code(DONE, self.nodes.kvctl_again("backup", "create", store, "busy"))
+
     def test_an_alteration_without_an_epoch_resets_no_setting(self):
         self.keyspace("carts", "--replication", "quorum", "--atomic")
         self.keyspace("pages", "--read", "bounded", "--staleness-bound", "1s")

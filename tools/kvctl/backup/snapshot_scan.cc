@@ -8,6 +8,7 @@
 #include "common/random.h"
 #include "common/routing_key.h"
 #include "common/status_macros.h"
+#include "fmt/format.h"
 #include "proto/error_detail.h"
 #include "tools/kvctl/backup/backup_run.h"
 #include "tools/kvctl/backup/cluster_reader.h"
@@ -20,6 +21,20 @@ namespace {
 constexpr size_t kSortMemoryBytes = size_t{64} << 20;
 // A recovery or a repartitioning makes the reading begin again.
 constexpr int kSnapshotScansMax = 3;
+// A keyspace has 16 jobs at most. Exports, running or killed, must leave some for backups.
+constexpr int kJobsWithExportMax = 12;
+
+absl::Status CheckJobsAreLeft(ClusterReader* reader) {
+  ASSIGN_OR_RETURN(const auto registered, reader->Register());
+  for (const kv::v1::Keyspace& keyspace : registered.keyspaces()) {
+    if (keyspace.backups_size() > kJobsWithExportMax) {
+      return absl::FailedPreconditionError(fmt::format(
+          "{} has {} other exports and backups, running or killed; see `kvctl backup jobs`",
+          keyspace.name(), keyspace.backups_size() - 1));
+    }
+  }
+  return absl::OkStatus();
+}
 
 std::string SortDirectory() {
   const char* const named = std::getenv("TMPDIR");
@@ -41,7 +56,8 @@ absl::StatusOr<SavedKeyspace> ReadMoment(ClusterLink* link, const std::string& k
   };
   ClusterReader reader(link, &state, KernelSeed() | 1, add, options);
   RETURN_IF_ERROR(reader.Begin());
-  absl::Status status = reader.ReadSnapshot();
+  absl::Status status = CheckJobsAreLeft(&reader);
+  status = status.ok() ? reader.ReadSnapshot() : status;
   reader.Abandon();
   RETURN_IF_ERROR(status.ok() ? reader.CheckAllFound() : status);
   return state.keyspaces(0);
