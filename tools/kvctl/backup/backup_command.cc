@@ -184,6 +184,8 @@ absl::Status RunBackupFollow(Context& context, BackupRun& run, const BackupFlags
         if (link->Now() >= next) {
           if (const auto later = writer.Save(); later.ok()) {
             PrintFollowed(context, run, *later);
+          } else {
+            run.Notify("failed", "no snapshot this time: " + std::string(later.status().message()));
           }
           next = link->Now() + *interval;
         }
