@@ -133,6 +133,14 @@ class PlaintextTest(ClusterTest):
         with account(OTHER):
             self.assertFalse(speaks_http2(relay))
 
+    def test_an_insecure_demo_serves_other_accounts(self):
+        command = [KVCTL, "demo", "--insecure", "--nodes", "1", "--output", "jsonl"]
+        demo = self.enterContext(subprocess.Popen(command, stdout=subprocess.PIPE))
+        self.addCleanup(demo.terminate)
+        address = json.loads(demo.stdout.readline())["nodes"][0]["address"]
+        with account(OTHER):
+            self.assertIsNone(by_grpc(address, "Admin/GetClusterState", request=b""))
+
 
 class TlsTest(Secured):
 

@@ -28,6 +28,7 @@ struct DemoFlags {
   bool regions = false;
   uint32_t port = 0;
   bool secure = false;
+  bool insecure = false;
   bool keep = false;
   std::vector<std::string> program;  // with its arguments; empty: wait for a signal
 };
@@ -165,6 +166,9 @@ absl::Status Demo::StartNodes() {
   std::vector<std::string> node_flags;
   if (count_ < 3) {
     node_flags = {"--default-replicas", "1"};
+  }
+  if (flags_.insecure) {
+    node_flags.emplace_back("--insecure");
   }
   for (std::vector<std::string> seeds; status.ok() && lab_ == nullptr && seeds.size() < count_;) {
     status = cluster_.AddNode(seeds, node_flags);
@@ -360,6 +364,9 @@ void AddDemoCommand(Command& root) {
       .Needs("--console")
       .NoEnvironment();
   demo.Flag("--secure", &flags.secure, "require TLS and authentication, with a new CA");
+  demo.Flag("--insecure", &flags.insecure, "serve every account on this machine")
+      .Excludes({"--secure", "--console", "--regions"})
+      .NoEnvironment();
   demo.Flag("--keep", &flags.keep, "keep the data and logs afterwards");
   demo.Argument("[PROGRAM]", &flags.program,
                 "run this with KVCTL_ENDPOINTS set, then stop; its own flags go after --")
