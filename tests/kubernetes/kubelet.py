@@ -32,7 +32,7 @@ POLL_S = 0.3
 def make_image() -> dict[str, str]:
     """Lays out `image` like the Dockerfile, with this machine's /usr. Returns the image's environment."""
     for directory in ("usr", "dev", "proc", "etc/quorate", "etc/alternatives", "var/lib/quorate", "run/quorate", "opt",
-                      "backup"):
+                      "backup", "var/tmp"):
         os.makedirs(f"image/{directory}")
     for link in ("bin", "lib", "lib64"):
         os.symlink(f"usr/{link}", f"image/{link}")
@@ -96,6 +96,9 @@ class Container:
             for name, data in self.api.call("GET", f"secrets/{secret['secretName']}")["data"].items():
                 (source / name).write_bytes(base64.b64decode(data))
                 (source / name).chmod(secret["defaultMode"])
+        elif "emptyDir" in volume:
+            source = pathlib.Path(f"empty-{self.address}")
+            source.mkdir(exist_ok=True)
         else:
             claim = self.api.call("GET", f"persistentvolumeclaims/{volume['persistentVolumeClaim']['claimName']}")
             source = pathlib.Path(claim["spec"]["volumeName"])

@@ -98,6 +98,7 @@ class Scenario:
             assert json.loads(status)["cluster_id"] == self.cluster_id, pod
         self.kvctl(f"health --wait {PATIENCE_S}s")
         assert sum(node["alive"] and not node["drained"] for node in self.nodes()) == pods, self.nodes()
+        self.kubelet.newest("db-admin").execute("mktemp", "-p", "/var/tmp")  # as a large export does
         for keyspace in self.keyspaces:
             exported = map(json.loads, self.kvctl(f"export {keyspace} -o jsonl").splitlines())
             assert {record["key"]: record["value"] for record in exported} == records_of(keyspace), keyspace

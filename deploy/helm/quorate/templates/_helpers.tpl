@@ -95,8 +95,8 @@ spec:
         - {name: KVCTL_CERT, value: /run/quorate/tls.crt}
         - {name: KVCTL_KEY, value: /run/quorate/tls.key}
         {{- end }}
-      {{- if or .Values.tls.adminSecret $claim }}
       volumeMounts:
+        - {name: scratch, mountPath: /var/tmp}
         {{- if .Values.tls.adminSecret }}
         - {name: tls, mountPath: /run/quorate, readOnly: true}
         {{- end }}
@@ -104,6 +104,8 @@ spec:
         - {name: backup, mountPath: /backup}
         {{- end }}
   volumes:
+    # A large export is sorted here.
+    - {name: scratch, emptyDir: {}}
     {{- if $claim }}
     - {name: backup, persistentVolumeClaim: {claimName: {{ quote $claim }}}}
     {{- end }}
@@ -111,6 +113,5 @@ spec:
     - name: tls
       secret: {secretName: {{ .Values.tls.adminSecret | quote }}, defaultMode: 0440}
     {{- end }}
-      {{- end }}
 {{- end }}
 {{- end }}
