@@ -17,7 +17,7 @@
 namespace quorate {
 
 // The level of this build.
-inline constexpr uint32_t kFeatureLevelKnown = 25;
+inline constexpr uint32_t kFeatureLevelKnown = 26;
 
 // The oldest release that works beside this build, and its level. A node refuses older peers. A
 // cluster whose state names older nodes serves nothing until they are upgraded or removed.
@@ -38,6 +38,10 @@ inline constexpr uint32_t kDrainSpaceCheckFrom = 9;
 // For commands from this level, overdue records count as absent before they are removed
 // (expiry_index.h).
 inline constexpr uint32_t kOverdueHiddenFrom = 16;
+// From this level, the group time counts stops (command_times.h) and the age of a restored backup.
+inline constexpr uint32_t kStopsCountFrom = 26;
+// From this level, leases are off and quorum keyspaces are atomic by default, also with ttls.
+inline constexpr uint32_t kSafeDefaultsFrom = 26;
 
 }  // namespace quorate
 
