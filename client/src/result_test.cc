@@ -113,8 +113,8 @@ TEST(ExplainTest, NamesTheClassAndTheCostOfEachPolicy) {
             std::string::npos);
   EXPECT_NE(Explain(bounded).read_cost.find("less than 700 ms ago"), std::string::npos);
   EXPECT_NE(Explain({.replicas = 5}).write_cost.find("2 of 4 followers"), std::string::npos);
-  EXPECT_NE(Explain({.lease = LeaseUse::kOff}).read_cost.find("one round trip"), std::string::npos);
-  EXPECT_NE(Explain({}).read_cost.find("no round trip"), std::string::npos);
+  EXPECT_NE(Explain({}).read_cost.find("one round trip"), std::string::npos);
+  EXPECT_NE(Explain({.lease = LeaseUse::kOn}).read_cost.find("no round trip"), std::string::npos);
   EXPECT_NE(Explain({.replicas = 1}).write_cost.find("no round trip"), std::string::npos);
   EXPECT_EQ(Explain({.replicas = 5, .durability = Durability::kBuffered}).survives,
             "the crash of all nodes' processes, and power loss of the machines of any 2 of its 5 "

@@ -211,8 +211,8 @@ groups:
             1 % of the reads at {{ $labels.instance }} take more than
             {{ $value | humanizeDuration }}
           action: >-
-            If quorate_reads_total grows under read_index, leaders have no lease: check the clocks
-            and the heartbeats between nodes. Otherwise the disk or the processor is busy.
+            A linearizable read waits for a majority: check the network between the nodes.
+            Otherwise the disk or the processor is busy.
 
   - name: quorate-replication
     rules:

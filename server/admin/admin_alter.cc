@@ -7,10 +7,12 @@
 #include "common/status_macros.h"
 #include "fmt/format.h"
 #include "proto/error_detail.h"
+#include "proto/feature_level.h"
 #include "proto/keyspace_settings.h"
 #include "server/admin/admin_change.h"
 #include "server/admin/admin_service.h"
 #include "server/cluster/state/cluster_state_copy.h"
+#include "server/cluster/state/cluster_state_policy.h"
 #include "server/cluster/state/keyspace_policy.h"
 #include "server/cluster/state/state_lookup.h"
 #include "server/jobs/copy/copy_plan.h"
@@ -28,7 +30,7 @@ using internal::v1::ClusterState;
 // name each setting that it changes. `policy` is what `asked` is completed to.
 absl::Status CheckNothingIsReset(const kv::v1::KeyspacePolicy& present,
                                  const kv::v1::KeyspacePolicy& asked,
-                                 const kv::v1::KeyspacePolicy& policy) {
+                                 const kv::v1::KeyspacePolicy& policy, uint32_t feature_level) {
   for (const KeyspaceSetting& setting : KeyspaceSettings()) {
     if (setting.IsOptional() || setting.Get(asked) != 0) {
       continue;
@@ -36,7 +38,8 @@ absl::Status CheckNothingIsReset(const kv::v1::KeyspacePolicy& present,
     kv::v1::KeyspacePolicy kept = asked;
     setting.Set(setting.Get(present), &kept);
     // It may have to go with another setting, as a staleness bound does with read = bounded.
-    if (const auto other = CompletePolicy(kept); other.ok() && !SamePolicy(*other, policy)) {
+    if (const auto other = CompleteRequestedPolicy(kept, feature_level);
+        other.ok() && !SamePolicy(*other, policy)) {
       return InvalidField(fmt::format("policy.{}", setting.name),
                           "is left out, and would return to its default; give its value, or send "
                           "the policy_epoch of the policy that you have read");
@@ -47,15 +50,21 @@ absl::Status CheckNothingIsReset(const kv::v1::KeyspacePolicy& present,
 
 // Returns nullopt if the keyspace already has the requested policy, or is changing to it.
 absl::StatusOr<std::optional<ClusterCommand>> PlanAlteration(
-    const ClusterState& state, const kv::v1::Keyspace& keyspace,
+    const ClusterView& view, const kv::v1::Keyspace& keyspace,
     const kv::v1::AlterKeyspaceRequest& asked, uint32_t default_replicas) {
+  // The policy that the caller has read would make a choice of the lease.
+  if (view.feature_level() >= kSafeDefaultsFrom && AwaitsLeaseOff(keyspace) &&
+      asked.policy().lease() == kv::v1::LEASE_USE_ON) {
+    return MakeError(kv::v1::REASON_NO_LEADER, kv::v1::OUTCOME_NOT_DONE,
+                     "the upgrade is about to turn leases off: try again");
+  }
   const kv::v1::KeyspacePolicy& present = TargetPolicy(keyspace);
   kv::v1::KeyspacePolicy whole = asked.policy();
   KeepMissingSettings(present, &whole);
   if (whole.replicas() == 0 && whole.regions().empty()) {
     whole.set_replicas(default_replicas);
   }
-  ASSIGN_OR_RETURN(const auto policy, CompleteRequestedPolicy(whole));
+  ASSIGN_OR_RETURN(const auto policy, CompleteRequestedPolicy(whole, view.feature_level()));
   // This precedes the epoch check: a retry of a finished change has an old epoch, and succeeds.
   if (SamePolicy(present, policy)) {
     return std::nullopt;
@@ -71,9 +80,9 @@ absl::StatusOr<std::optional<ClusterCommand>> PlanAlteration(
   *command.mutable_alter_keyspace()->mutable_policy() = policy;
   command.mutable_alter_keyspace()->set_policy_epoch(keyspace.policy_epoch());
   command.mutable_alter_keyspace()->set_waits_for_ttl(true);
-  auto planned = IfItChanges(state, command);
+  auto planned = IfItChanges(view.state(), command);
   if (planned.ok() && asked.policy_epoch() == 0) {
-    RETURN_IF_ERROR(CheckNothingIsReset(present, whole, policy));
+    RETURN_IF_ERROR(CheckNothingIsReset(present, whole, policy, view.feature_level()));
   }
   return planned;
 }
@@ -195,7 +204,7 @@ void NodeAdminService::Handle(const CallContext& call, const kv::v1::AlterKeyspa
     if (TargetPolicy(*keyspace).scripts() != kv::v1::SCRIPT_USE_ON) {
       RETURN_IF_ERROR(script_use);
     }
-    return PlanAlteration(view.state(), *keyspace, asked, parts_.default_replicas);
+    return PlanAlteration(view, *keyspace, asked, parts_.default_replicas);
   };
   change->done = [this, name = request.name(), reply = std::move(reply)](
                      absl::StatusOr<ClusterState> state, bool changed) mutable {

@@ -4,8 +4,10 @@
 #include <tuple>
 #include <utility>
 
+#include "common/status_macros.h"
 #include "fmt/format.h"
 #include "proto/error_detail.h"
+#include "proto/feature_level.h"
 #include "server/admin/admin_change.h"
 #include "server/admin/observed_answers.h"
 #include "server/admin/state_answer.h"
@@ -93,6 +95,21 @@ void DescribeDisk(const ReportedDisk& disk, kv::v1::GetNodeStatusResponse* respo
   response->set_disk_low(disk.state.level >= DiskLevel::kLow);
   response->set_disk_full(disk.state.level >= DiskLevel::kFull);
   response->set_disk_exhausted(disk.state.level == DiskLevel::kExhausted);
+}
+
+// A program that creates its keyspace at each start must find the one that it made before, though
+// a default has changed since.
+absl::StatusOr<kv::v1::Keyspace> KeyspaceToCreate(const ClusterView& view, const std::string& name,
+                                                  const kv::v1::KeyspacePolicy& asked) {
+  kv::v1::Keyspace wanted;
+  wanted.set_name(name);
+  ASSIGN_OR_RETURN(*wanted.mutable_policy(), CompleteRequestedPolicy(asked, view.feature_level()));
+  const kv::v1::Keyspace* const found = FindKeyspace(view.state(), name);
+  if (found != nullptr && HasUnchosenLease(found->policy()) &&
+      asked.lease() == kv::v1::LEASE_USE_UNSPECIFIED) {
+    wanted.mutable_policy()->set_lease(kv::v1::LEASE_USE_ON);
+  }
+  return wanted;
 }
 
 }  // namespace
@@ -212,19 +229,18 @@ void NodeAdminService::Handle(const CallContext& call, const kv::v1::CreateKeysp
   if (asked.replicas() == 0 && asked.regions().empty()) {
     asked.set_replicas(parts_.default_replicas);
   }
-  auto policy = status.ok() ? CompleteRequestedPolicy(asked)
-                            : absl::StatusOr<kv::v1::KeyspacePolicy>(std::move(status));
-  if (!policy.ok()) {
-    reply(policy.status());
+  status.Update(CompleteRequestedPolicy(asked, kFeatureLevelKnown).status());
+  if (!status.ok()) {
+    reply(std::move(status));
     return;
   }
   const auto change = NewChange(call, request.dry_run());
   auto planned = std::make_shared<kv::v1::Keyspace>();
-  kv::v1::Keyspace wanted;
-  wanted.set_name(request.name());
-  *wanted.mutable_policy() = *std::move(policy);
-  change->plan = [this, wanted = std::move(wanted), planned](const ClusterView& view) {
-    auto command = PlanCreation(view, *parts_.liveness, context_->clock->Now(), wanted);
+  change->plan =
+      [this, name = request.name(), asked = std::move(asked), planned](
+          const ClusterView& view) -> absl::StatusOr<std::optional<internal::v1::ClusterCommand>> {
+    ASSIGN_OR_RETURN(auto wanted, KeyspaceToCreate(view, name, asked));
+    auto command = PlanCreation(view, *parts_.liveness, context_->clock->Now(), std::move(wanted));
     if (command.ok() && command->has_value()) {
       *planned = (*command)->create_keyspace().keyspace();
     }

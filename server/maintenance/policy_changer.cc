@@ -3,6 +3,7 @@
 #include <utility>
 #include <vector>
 
+#include "proto/feature_level.h"
 #include "server/cluster/state/cluster_state_policy.h"
 #include "server/cluster/state/keyspace_policy.h"
 #include "server/cluster/state/replica_specs.h"
@@ -58,6 +59,7 @@ void PolicyChanger::Start() {
 
 void PolicyChanger::Tick() {
   if (const auto view = parts_.view->Get(); view != nullptr) {
+    TurnLeasesOff(*view);
     std::map<uint64_t, Step> before = std::exchange(steps_, {});
     for (const kv::v1::Keyspace& keyspace : view->state().keyspaces()) {
       if (!keyspace.has_change()) {
@@ -172,6 +174,29 @@ void PolicyChanger::Advance(const ClusterView& view, const kv::v1::Keyspace& key
                 {{"keyspace", name}, {"policy_epoch", epoch}, {"status", status.ToString()}});
         parts_.control->Post([this] { proposing_ = false; });
       });
+}
+
+void PolicyChanger::TurnLeasesOff(const ClusterView& view) {
+  if (proposing_ || !parts_.meta->IsLedHere() || view.feature_level() < kSafeDefaultsFrom) {
+    return;
+  }
+  internal::v1::ClusterCommand command;
+  for (const kv::v1::Keyspace& keyspace : view.state().keyspaces()) {
+    if (AwaitsLeaseOff(keyspace)) {
+      command.mutable_turn_leases_off()->add_keyspace_ids(keyspace.keyspace_id());
+    }
+  }
+  if (!command.has_turn_leases_off()) {
+    return;
+  }
+  proposing_ = true;
+  const int64_t count = command.turn_leases_off().keyspace_ids_size();
+  parts_.meta->Propose(std::move(command), parts_.clock->Now() + kProposalTimeout,
+                       [this, count](const absl::Status& status) {
+                         LogInfo("policy/leases_turned_off",
+                                 {{"keyspaces", count}, {"status", status.ToString()}});
+                         parts_.control->Post([this] { proposing_ = false; });
+                       });
 }
 
 void PolicyChanger::ListWaiting(uint64_t keyspace_id,

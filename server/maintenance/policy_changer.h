@@ -80,6 +80,8 @@ class PolicyChanger : public EnvelopeReceiver {
   Coroutine<> Fence(ReplicaId owner, uint64_t placement_epoch);
   void RecordReport(NodeId from_node, const internal::v1::PolicyReport& report);
   void Advance(const ClusterView& view, const kv::v1::Keyspace& keyspace);
+  // At the meta leader, turns off the leases that were only a default of earlier releases.
+  void TurnLeasesOff(const ClusterView& view);
 
   const Parts parts_;
   std::map<uint64_t /*keyspace*/, Step> steps_;

@@ -50,7 +50,7 @@ def quorums(*sizes):
 
 WORKLOADS = {
     "register": Workload("reads, writes, deletes, compare-and-set and counters on few hot keys",
-                         (Part("register", ((), ("--lease", "off"))),)),
+                         (Part("register", ((), ("--lease", "on"))),)),
     "append": Workload("lists, read and appended to by atomic batches", (Part("append"),)),
     "set": Workload("elements added, and all of them looked at", (Part("set"),)),
     "bank": Workload("money moved between accounts, of which the sum never changes", (Part("bank"),)),
@@ -58,7 +58,7 @@ WORKLOADS = {
                               (Part("append-across"),)),
     "bank-across": Workload("accounts in different partitions, read and changed by transactions", (Part("bank-across"),)),
     "session": Workload("sessions that read through any replica, and reads that may be old, but not older than they say",
-                        (Part("session", ((), ("--read", "any"), ("--read", "bounded"), ("--lease", "off"))),)),
+                        (Part("session", ((), ("--read", "any"), ("--read", "bounded"), ("--lease", "on"))),)),
     "quorum": Workload("reads, writes and deletes in a leaderless keyspace with atomic keys, whatever R and W",
                        (Part("quorum", quorums(("quorum", "quorum"), ("one", "all"), ("2", "all"), ("all", "2"))),)),
     "latest": Workload("the same without atomic keys: of concurrent values the latest stays",
@@ -69,7 +69,7 @@ WORKLOADS = {
         Part("register", label="PC/EC"), Part("session", (("--read", "any"),), "PC/EL"),
         Part("latest", (SLOPPY,), "PA/EC"), Part("latest", ((*SLOPPY, *ONE),), "PA/EL"))),
     "redis": Workload("Redis pipelines, transactions and scripts, on few keys with short ttls",
-                      (Part("redis", (REDIS, (*REDIS, "--lease", "off"))),)),
+                      (Part("redis", (REDIS, (*REDIS, "--lease", "on"))),)),
 }
 
 

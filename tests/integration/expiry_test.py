@@ -203,7 +203,7 @@ class ExpiryTest(ClusterTest):
         rows = [line.split("\t") for line in self.again("keyspace", "list", output="plain").output.splitlines()]
         self.assertLessEqual({("keyspace", "ttl"), ("sessions", "12h"), (RAFT, "never")},
                              {(row[0], row[-1]) for row in rows})
-        alter("--lease", "off")
+        alter("--lease", "on")
         self.again("put", "sessions", "first", "value")
         self.again("put", "sessions", "stays", "value", "--ttl", "never")
         self.again("put", "sessions", "touched", "value", "--ttl", "1h")

@@ -26,6 +26,8 @@ class GoldenTest(ClusterTest):
 
     def assert_same(self, answer, recorded, what, ignored=()):
         """Today's answer may have more fields."""
+        # The upgrade turns leases off soon after the start, which raises the policy's epoch.
+        ignored = (*ignored, "lease", "policy_epoch")
         recorded = [{field: value for field, value in each.items() if field not in ignored} for each in recorded]
         self.assertEqual(len(answer), len(recorded), f"{what}: {answer}")
         self.assertEqual([{field: now.get(field) for field in then} for now, then in zip(answer, recorded)], recorded,
@@ -72,6 +74,10 @@ class EveryDirectory:
     def test_its_answers_are_those_of_the_release(self):
         for question, answer in self.answers.items():
             self.assert_same(answer, self.recorded["answers"][question], question)
+
+    def test_its_leases_are_turned_off(self):
+        wait_until(lambda: {each.get("lease", "off") for each in self.kvctl("keyspace", "list")} == {"off"}, PATIENCE_S,
+                   "no keyspace has a lease")
 
     def test_siblings_can_be_merged(self):
         for part in PARTS:
@@ -196,7 +202,7 @@ class ThirdGoldenDirectoryTest(SecondGoldenDirectoryTest):
         self.lone.start_and_init()
         # Unless it is named, a backup from the future is refused, and the clock may be behind the writer's.
         newest = ("--at", max(each.name for each in (self.golden / folder).iterdir()))
-        for command in (("backup", "verify"), ("restore", *newest), ("restore", *newest, "--users")):
+        for command in (("backup", "verify"), ("restore", *newest, "--freeze-ttls"), ("restore", *newest, "--users")):
             self.kvctl(*command, f"{self.copy}/{folder}", *words)
         for question, recorded in self.recorded["answers"].items():
             self.assert_answer(question, recorded, NOT_RESTORED)

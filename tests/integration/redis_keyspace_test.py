@@ -236,7 +236,7 @@ class RedisDemoTest(ClusterTest):
         for words in (f"user create anna --save {token}", "grant anna admin redis*", f"backup create {store} redis"):
             self.assert_code(DONE, run([*admin, *words.split()]))
         anna = [*admin, "--token-file", token]
-        self.assert_code(DONE, run([*anna, "keyspace", "alter", "redis", "--lease", "off", "--wait"]))
+        self.assert_code(DONE, run([*anna, "keyspace", "alter", "redis", "--lease", "on", "--wait"]))
         for words, on in (("keyspace create redis-new --routing redis", "--scripts on"),
                           ("keyspace alter redis-new", "--scripts on"), ("keyspace clone redis redis-clone", ""),
                           (f"restore {store} --as redis-restored", "")):

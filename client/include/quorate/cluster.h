@@ -67,7 +67,7 @@ struct Policy {
   ReadMode read = ReadMode::kDefault;            // default linearizable
   Durability durability = Durability::kDefault;  // default fsync
   uint32_t value_bytes_max = 0;                  // default 1 MiB, at most 16 MiB
-  LeaseUse lease = LeaseUse::kDefault;           // default on
+  LeaseUse lease = LeaseUse::kDefault;           // default off
   // For quorum keyspaces: how many owners must answer a read (R) and store a write (W).
   QuorumSize read_quorum = QuorumSize::kDefault;
   QuorumSize write_quorum = QuorumSize::kDefault;

@@ -47,6 +47,7 @@ KeyspacePolicy AllTurned() {
     }
   }
   policy.set_read(kv::v1::READ_MODE_BOUNDED);  // with another one there is no bound
+  policy.clear_lease_chosen();                 // nodes set it
   return policy;
 }
 
@@ -148,7 +149,7 @@ TEST_F(AlterCallTest, WhatIsNotNamedStaysWhicheverKnobIs) {
       {"split_above_bytes", {.split_above_bytes = 2 << 20}}};
   for (int i = 0; i < KeyspacePolicy::descriptor()->field_count(); ++i) {
     const std::string name = KeyspacePolicy::descriptor()->field(i)->name();
-    if (KeyspacePolicy::descriptor()->field(i)->is_repeated()) {
+    if (KeyspacePolicy::descriptor()->field(i)->is_repeated() || name == "lease_chosen") {
       continue;
     }
     ASSERT_TRUE(knobs.contains(name)) << name;

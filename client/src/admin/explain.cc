@@ -94,9 +94,9 @@ PolicyExplanation ExplainRaft(const Policy& policy) {
                                majority - 1, replicas - 1, disk);
   if (!linearizable) {
     out.read_cost = WeakReadCost(policy);
-  } else if (policy.lease == LeaseUse::kOff) {
+  } else if (policy.lease != LeaseUse::kOn) {
     out.read_cost = fmt::format(
-        "one round trip from the leader to {} of {} followers, shared by all reads that wait; "
+        "one round trip to {} of the {} other replicas, shared by all reads that wait; "
         "assumes nothing of clocks",
         majority - 1, replicas - 1);
   } else {

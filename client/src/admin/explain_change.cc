@@ -78,7 +78,7 @@ std::vector<std::pair<uint64_t, std::string>> PromisesOf(const Policy& policy) {
                                     : 0,
        newest ? "no read is old" : fmt::format("no read is older than {} ms", bound)},
       {!quorum && (newest || mode == ReadMode::kSession) ? 1 : 0, "a session sees its own writes"},
-      {quorum || policy.lease == LeaseUse::kOff ? 1 : 0, "reads do not trust clocks"},
+      {quorum || policy.lease != LeaseUse::kOn ? 1 : 0, "reads do not trust clocks"},
       {write - 1, fmt::format("an acknowledged write survives the loss of {} disk{}", write - 1,
                               write == 2 ? "" : "s")},
       {(2 * (replicas - reached)) - (for_a_while ? 1 : 0),

@@ -9,10 +9,10 @@ namespace {
 
 TEST(KeyspaceSettingsTest, EachFieldOfThePolicyHasARow) {
   const auto& fields = *kv::v1::KeyspacePolicy::descriptor();
-  constexpr size_t kListsOfRegions = 2;
-  ASSERT_EQ(KeyspaceSettings().size() + kListsOfRegions, static_cast<size_t>(fields.field_count()));
+  constexpr size_t kOtherFields = 3;  // two lists of regions, and lease_chosen
+  ASSERT_EQ(KeyspaceSettings().size() + kOtherFields, static_cast<size_t>(fields.field_count()));
   for (int i = 0; i < fields.field_count(); ++i) {
-    if (fields.field(i)->is_repeated()) {
+    if (fields.field(i)->is_repeated() || fields.field(i)->name() == "lease_chosen") {
       continue;
     }
     const KeyspaceSetting& setting = KeyspaceSettingNamed(fields.field(i)->name());

@@ -9,6 +9,7 @@
 
 #include "common/status_macros.h"
 #include "proto/error_detail.h"
+#include "proto/feature_level.h"
 #include "server/cluster/planning/disk_capacities.h"
 #include "server/cluster/planning/placed_keyspaces.h"
 #include "server/cluster/state/cluster_state_hidden.h"
@@ -147,10 +148,16 @@ absl::StatusOr<kv::v1::Keyspace> PlanNewKeyspace(const ClusterView& view, const 
   return keyspace;
 }
 
-absl::StatusOr<std::optional<internal::v1::ClusterCommand>> PlanCreation(
-    const ClusterView& view, const Liveness& liveness, MonotonicTime now,
-    const kv::v1::Keyspace& wanted) {
+absl::StatusOr<std::optional<internal::v1::ClusterCommand>> PlanCreation(const ClusterView& view,
+                                                                         const Liveness& liveness,
+                                                                         MonotonicTime now,
+                                                                         kv::v1::Keyspace wanted) {
   const auto& state = view.state();
+  // The policy of an older backup.
+  if (wanted.restoring() && view.feature_level() >= kSafeDefaultsFrom &&
+      HasUnchosenLease(wanted.policy())) {
+    wanted.mutable_policy()->set_lease(kv::v1::LEASE_USE_OFF);
+  }
   const absl::StatusOr<bool> exists = ExistsAlready(state, wanted);
   if (exists.value_or(false)) {
     return std::nullopt;

@@ -25,8 +25,7 @@ namespace quorate {
 // Returns the command that creates `wanted`, which has a name and a complete policy, or nullopt if
 // it exists already.
 [[nodiscard]] absl::StatusOr<std::optional<internal::v1::ClusterCommand>> PlanCreation(
-    const ClusterView& view, const Liveness& liveness, MonotonicTime now,
-    const kv::v1::Keyspace& wanted);
+    const ClusterView& view, const Liveness& liveness, MonotonicTime now, kv::v1::Keyspace wanted);
 
 }  // namespace quorate
 

@@ -1,5 +1,6 @@
 // What the cluster state accepts for keyspaces that name regions, and what the reconciler plans.
 #include "gmock/gmock.h"
+#include "proto/feature_level.h"
 #include "server/cluster/planning/early_purge.h"
 #include "server/cluster/planning/reconciler_fixture.h"
 #include "server/cluster/state/keyspace_policy.h"
@@ -30,7 +31,7 @@ TEST(RegionalPolicyTest, ContradictionsAreRefused) {
     policy.set_read_quorum(size);
     policy.set_write_quorum(size);
     policy.set_atomic(atomic);
-    return std::string(CompleteRequestedPolicy(policy).status().message());
+    return std::string(CompleteRequestedPolicy(policy, kFeatureLevelKnown).status().message());
   };
   constexpr auto kLocal = kv::v1::QUORUM_SIZE_LOCAL;
   EXPECT_EQ(refusal({{"eu", 3}}, {{"us", 2}}), "");

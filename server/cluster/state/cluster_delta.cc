@@ -115,7 +115,7 @@ void AddCopyStep(const internal::v1::CopyStep& step, const ClusterState& after,
   }
 }
 
-// The part of AddChanged for commands about hidden keyspaces.
+// The part of AddChanged for commands that may concern hidden keyspaces.
 bool AddChangedHidden(const ClusterCommand& command, const ClusterState& after,
                       ClusterDelta* delta) {
   switch (command.change_case()) {
@@ -137,6 +137,9 @@ bool AddChangedHidden(const ClusterCommand& command, const ClusterState& after,
       break;
     case ClusterCommand::kCountDown:
       AddHeads(after, {command.count_down().keyspace_id()}, delta);
+      break;
+    case ClusterCommand::kTurnLeasesOff:
+      AddHeads(after, command.turn_leases_off().keyspace_ids(), delta);
       break;
     case ClusterCommand::kCopyStep:
       AddCopyStep(command.copy_step(), after, delta);

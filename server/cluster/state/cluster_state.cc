@@ -189,6 +189,30 @@ absl::Status ApplyChangeSettings(ClusterState* state, const kv::v1::ClusterSetti
   return absl::OkStatus();
 }
 
+// The part of ApplyChange for commands that are never refused.
+absl::Status ApplyUnconditional(ClusterState* state, const ClusterCommand& command) {
+  switch (command.change_case()) {
+    case ClusterCommand::kMarkDeciding:
+      ApplyMarkDeciding(state, command.mark_deciding());
+      return absl::OkStatus();
+    case ClusterCommand::kEraseKeyspaces:
+      ApplyEraseKeyspaces(state, command.erase_keyspaces());
+      return absl::OkStatus();
+    case ClusterCommand::kCountDown:
+      ApplyCountDown(state, command.count_down());
+      return absl::OkStatus();
+    case ClusterCommand::kSetFullKeyspaces:
+      ApplySetFullKeyspaces(state, command.set_full_keyspaces());
+      return absl::OkStatus();
+    case ClusterCommand::kTurnLeasesOff:
+      ApplyTurnLeasesOff(state, command.turn_leases_off());
+      return absl::OkStatus();
+    default:
+      return NotDone(kv::v1::REASON_NOT_AVAILABLE_YET,
+                     "a change of the cluster state that this version does not know");
+  }
+}
+
 // A kind that is added needs a new level (feature_level.h): else builds that refuse it here end up
 // with another state than the others.
 absl::Status ApplyChange(ClusterState* state, const ClusterCommand& command) {
@@ -205,19 +229,10 @@ absl::Status ApplyChange(ClusterState* state, const ClusterCommand& command) {
       return ApplyBeginPurge(state, command.begin_purge());
     case ClusterCommand::kDropKeyspace:
       return ApplyDropKeyspace(state, command.drop_keyspace());
-    case ClusterCommand::kMarkDeciding:
-      ApplyMarkDeciding(state, command.mark_deciding());
-      return absl::OkStatus();
-    case ClusterCommand::kEraseKeyspaces:
-      ApplyEraseKeyspaces(state, command.erase_keyspaces());
-      return absl::OkStatus();
     case ClusterCommand::kShowKeyspaces:
       return ApplyShowKeyspaces(state, command.show_keyspaces());
     case ClusterCommand::kRegisterBackup:
       return ApplyRegisterBackup(state, command.register_backup());
-    case ClusterCommand::kCountDown:
-      ApplyCountDown(state, command.count_down());
-      return absl::OkStatus();
     case ClusterCommand::kBeginMove:
       return ApplyBeginMove(state, command.begin_move());
     case ClusterCommand::kFinishMove:
@@ -230,9 +245,6 @@ absl::Status ApplyChange(ClusterState* state, const ClusterCommand& command) {
       return ApplyRecoverPartition(state, command.recover_partition());
     case ClusterCommand::kChangeAccess:
       return ApplyChangeAccess(state, command.change_access());
-    case ClusterCommand::kSetFullKeyspaces:
-      ApplySetFullKeyspaces(state, command.set_full_keyspaces());
-      return absl::OkStatus();
     case ClusterCommand::kChangeSettings:
       return ApplyChangeSettings(state, command.change_settings());
     case ClusterCommand::kPreferLeader:
@@ -246,8 +258,7 @@ absl::Status ApplyChange(ClusterState* state, const ClusterCommand& command) {
     case ClusterCommand::kChangeReadReplica:
       return ApplyChangeReadReplica(state, command.change_read_replica());
     default:
-      return NotDone(kv::v1::REASON_NOT_AVAILABLE_YET,
-                     "a change of the cluster state that this version does not know");
+      return ApplyUnconditional(state, command);
   }
 }
 

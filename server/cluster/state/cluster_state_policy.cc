@@ -210,6 +210,40 @@ absl::Status ApplyBeginPurge(ClusterState* state, const internal::v1::BeginPurge
   return absl::OkStatus();
 }
 
+bool AwaitsLeaseOff(const Keyspace& keyspace) {
+  return HasUnchosenLease(keyspace.policy()) || HasUnchosenLease(keyspace.change().from()) ||
+         HasUnchosenLease(keyspace.change().to()) || HasUnchosenLease(keyspace.copy().from()) ||
+         HasUnchosenLease(keyspace.copy().to());
+}
+
+void ApplyTurnLeasesOff(ClusterState* state, const internal::v1::TurnLeasesOff& turn) {
+  const auto turn_off = [](kv::v1::KeyspacePolicy* policy) {
+    if (HasUnchosenLease(*policy)) {
+      policy->set_lease(kv::v1::LEASE_USE_OFF);
+    }
+  };
+  bool has_changed = false;
+  for (const uint64_t id : turn.keyspace_ids()) {
+    Keyspace* const keyspace = FindKeyspaceById(state, id);
+    if (keyspace == nullptr || !AwaitsLeaseOff(*keyspace)) {
+      continue;
+    }
+    turn_off(keyspace->mutable_policy());
+    if (keyspace->has_change()) {
+      turn_off(keyspace->mutable_change()->mutable_from());
+      turn_off(keyspace->mutable_change()->mutable_to());
+    }
+    if (keyspace->has_copy()) {
+      turn_off(keyspace->mutable_copy()->mutable_from());
+      turn_off(keyspace->mutable_copy()->mutable_to());
+    }
+    // An alteration that was made from the old policy would bring the lease back, as a chosen one.
+    keyspace->set_policy_epoch(keyspace->policy_epoch() + 1);
+    has_changed = true;
+  }
+  state->set_epoch(state->epoch() + (has_changed ? 1 : 0));
+}
+
 std::set<NodeId> NodesOfChange(const ClusterState& state, const Keyspace& keyspace) {
   std::set<NodeId> holders;
   for (const kv::v1::PartitionPlacement& placement : keyspace.partitions()) {

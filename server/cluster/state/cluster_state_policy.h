@@ -33,6 +33,11 @@ namespace quorate {
 [[nodiscard]] absl::Status ApplyBeginPurge(internal::v1::ClusterState* state,
                                            const internal::v1::BeginPurge& purge);
 
+void ApplyTurnLeasesOff(internal::v1::ClusterState* state, const internal::v1::TurnLeasesOff& turn);
+
+// Returns whether any policy of the keyspace, or of its change or copy, has an unchosen lease.
+[[nodiscard]] bool AwaitsLeaseOff(const kv::v1::Keyspace& keyspace);
+
 // Returns whether the open change only raises the purge floor. A policy change supersedes it.
 [[nodiscard]] inline bool IsPurge(const kv::v1::Keyspace& keyspace) {
   return keyspace.change().purge_floor() != 0;

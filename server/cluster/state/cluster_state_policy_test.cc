@@ -224,5 +224,31 @@ TEST(ClusterStatePolicyTest, OfTwoWaysToReadTheStricterOne) {
   EXPECT_EQ(both.lease(), LEASE_USE_OFF);
 }
 
+TEST(ClusterStatePolicyTest, LeasesThatNobodyChoseAreTurnedOffAndAChosenOneStays) {
+  ClusterState state = StateWith(Raft(kv::v1::READ_MODE_ANY));
+  ASSERT_TRUE(Alter(&state, Raft(kv::v1::READ_MODE_SESSION), 1).ok());
+  kv::v1::Keyspace& keyspace = *state.mutable_keyspaces(0);
+  *keyspace.mutable_copy()->mutable_from() = keyspace.policy();
+  *keyspace.mutable_copy()->mutable_to() = keyspace.policy();
+  ASSERT_TRUE(AwaitsLeaseOff(keyspace));
+  internal::v1::TurnLeasesOff turn;
+  turn.add_keyspace_ids(7);
+  turn.add_keyspace_ids(8);
+  ApplyTurnLeasesOff(&state, turn);
+  for (const KeyspacePolicy& policy :
+       {keyspace.policy(), keyspace.change().from(), keyspace.change().to(), keyspace.copy().from(),
+        keyspace.copy().to()}) {
+    EXPECT_EQ(policy.lease(), kv::v1::LEASE_USE_OFF);
+  }
+  EXPECT_EQ(keyspace.policy_epoch(), 3U);
+  EXPECT_EQ(state.epoch(), 12U);
+
+  keyspace.mutable_policy()->set_lease(kv::v1::LEASE_USE_ON);
+  keyspace.mutable_policy()->set_lease_chosen(true);
+  const std::string before = state.SerializeAsString();
+  ApplyTurnLeasesOff(&state, turn);
+  EXPECT_EQ(state.SerializeAsString(), before);
+}
+
 }  // namespace
 }  // namespace quorate

@@ -8,6 +8,7 @@
 #include "fmt/ranges.h"
 #include "google/protobuf/unknown_field_set.h"
 #include "proto/error_detail.h"
+#include "proto/feature_level.h"
 #include "server/replication/expiry_time.h"
 
 namespace quorate {
@@ -197,13 +198,21 @@ absl::Status CheckKeyspaceName(std::string_view field, std::string_view name) {
   return absl::OkStatus();
 }
 
-absl::StatusOr<KeyspacePolicy> CompleteRequestedPolicy(const KeyspacePolicy& asked) {
+absl::StatusOr<KeyspacePolicy> CompleteRequestedPolicy(const KeyspacePolicy& asked,
+                                                       uint32_t feature_level) {
   const google::protobuf::UnknownFieldSet& unknown = asked.GetReflection()->GetUnknownFields(asked);
   if (!unknown.empty()) {
     return NotAvailableYet("policy",
                            fmt::format("the setting with number {}", unknown.field(0).number()));
   }
-  return CompletePolicy(asked);
+  ASSIGN_OR_RETURN(auto policy, CompletePolicy(asked));
+  const bool has_safe_defaults = feature_level >= kSafeDefaultsFrom;
+  policy.set_lease_chosen(has_safe_defaults && asked.lease() == kv::v1::LEASE_USE_ON &&
+                          policy.replication() != kv::v1::REPLICATION_QUORUM);
+  if (has_safe_defaults && HasUnchosenLease(policy)) {
+    policy.set_lease(kv::v1::LEASE_USE_OFF);
+  }
+  return policy;
 }
 
 absl::StatusOr<KeyspacePolicy> CompletePolicy(const KeyspacePolicy& asked) {

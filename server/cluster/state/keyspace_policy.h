@@ -21,12 +21,14 @@ inline constexpr size_t kKeyspaceNameBytesMax = 64;
 [[nodiscard]] absl::Status CheckKeyspaceName(std::string_view field, std::string_view name);
 
 // Like CompletePolicy, for a client's request. An unknown setting, which a newer client may send,
-// fails with NOT_AVAILABLE_YET instead of being ignored.
+// fails with NOT_AVAILABLE_YET instead of being ignored. The defaults are those of the cluster's
+// `feature_level`: from kSafeDefaultsFrom, leases are off.
 [[nodiscard]] absl::StatusOr<kv::v1::KeyspacePolicy> CompleteRequestedPolicy(
-    const kv::v1::KeyspacePolicy& asked);
+    const kv::v1::KeyspacePolicy& asked, uint32_t feature_level);
 
-// Fills in all defaults. Fails with INVALID_FIELD, or with NOT_AVAILABLE_YET for a value that the
-// API defines but this version does not implement. It never weakens a setting silently.
+// Fills in the defaults with which commands are applied. Fails with INVALID_FIELD, or with
+// NOT_AVAILABLE_YET for a value that the API defines but this version does not implement. It never
+// weakens a setting silently.
 [[nodiscard]] absl::StatusOr<kv::v1::KeyspacePolicy> CompletePolicy(
     const kv::v1::KeyspacePolicy& asked);
 
@@ -66,6 +68,11 @@ inline constexpr size_t kKeyspaceNameBytesMax = 64;
 
 [[nodiscard]] inline bool KeepsSiblings(const kv::v1::KeyspacePolicy& policy) {
   return policy.conflict() == kv::v1::CONFLICT_SIBLINGS;
+}
+
+// Returns whether the lease is on only because that was the default before kSafeDefaultsFrom.
+[[nodiscard]] inline bool HasUnchosenLease(const kv::v1::KeyspacePolicy& policy) {
+  return policy.lease() == kv::v1::LEASE_USE_ON && !policy.lease_chosen();
 }
 
 // Compares every setting of two complete policies.

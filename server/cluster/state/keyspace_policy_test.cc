@@ -8,6 +8,7 @@
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "proto/error_detail.h"
+#include "proto/feature_level.h"
 #include "server/cluster/state/state_lookup.h"
 
 namespace quorate {
@@ -141,9 +142,9 @@ TEST(KeyspacePolicyTest, DurabilityIsAsAskedFor) {
 
 TEST(KeyspacePolicyTest, WhatANewerClientAsksForIsNotLeftOut) {
   KeyspacePolicy asked;
-  EXPECT_TRUE(CompleteRequestedPolicy(asked).ok());
+  EXPECT_TRUE(CompleteRequestedPolicy(asked, kFeatureLevelKnown).ok());
   asked.GetReflection()->MutableUnknownFields(&asked)->AddVarint(99, 1);
-  const absl::Status refused = CompleteRequestedPolicy(asked).status();
+  const absl::Status refused = CompleteRequestedPolicy(asked, kFeatureLevelKnown).status();
   EXPECT_EQ(DetailOf(refused)->reason(), kv::v1::REASON_NOT_AVAILABLE_YET);
   EXPECT_THAT(std::string(refused.message()), testing::HasSubstr("99"));
 }
@@ -226,6 +227,17 @@ TEST(KeyspacePolicyTest, AReleasedClientKeepsRedisRoutingAndScripts) {
   KeyspacePolicy asked;
   KeepMissingSettings(current, &asked);
   EXPECT_TRUE(SamePolicy(current, CompletePolicy(asked).value_or(KeyspacePolicy())));
+}
+
+TEST(KeyspacePolicyTest, ARequestGetsALeaseOnlyByAskingForIt) {
+  KeyspacePolicy asked;
+  asked.set_lease_chosen(true);  // only nodes say so
+  EXPECT_EQ(CompleteRequestedPolicy(asked, kSafeDefaultsFrom)->lease(), kv::v1::LEASE_USE_OFF);
+  EXPECT_TRUE(HasUnchosenLease(*CompleteRequestedPolicy(asked, kSafeDefaultsFrom - 1)));
+  asked.set_lease(kv::v1::LEASE_USE_ON);
+  const KeyspacePolicy chosen = *CompleteRequestedPolicy(asked, kSafeDefaultsFrom);
+  EXPECT_EQ(chosen.lease(), kv::v1::LEASE_USE_ON);
+  EXPECT_FALSE(HasUnchosenLease(*CompletePolicy(chosen)));
 }
 
 }  // namespace

@@ -195,8 +195,7 @@ std::vector<ReplicaSpec> SpecsOf(const internal::v1::ClusterState& state, NodeId
   const std::set<NodeId> removed = RemovedNodesOf(state);
   const auto meta = PlacementOf(state, kMetaGroup.value());
   if (auto spec = SpecOf(*meta, kMetaFounders, node_id)) {
-    // Keyspaces can turn leases off where clocks are unreliable, and the cluster state must be
-    // correct there too. It is rarely read.
+    // The cluster state must be correct where clocks are unreliable. It is rarely read.
     spec->lease_enabled = false;
     specs.push_back(*std::move(spec));
   }
@@ -222,7 +221,8 @@ std::vector<ReplicaSpec> SpecsOf(const internal::v1::ClusterState& state, NodeId
         spec.keyspace = keyspace.name();
         spec.partition = placement.partition();
         spec.era = EraOf(keyspace, placement);
-        spec.lease_enabled = keyspace.policy().lease() != kv::v1::LEASE_USE_OFF;
+        // An owner is its group's only voter, so its lease trusts no clock.
+        spec.lease_enabled = spec.owner || keyspace.policy().lease() != kv::v1::LEASE_USE_OFF;
         spec.changes_ms = ChangesMsOf(keyspace, copied.contains(keyspace.keyspace_id()));
         spec.needs_load = !spec.owner && NeedsLoad(keyspace, placement);
         spec.value_bytes_max = keyspace.policy().value_bytes_max();

@@ -109,5 +109,14 @@ TEST(ReplicaSpecsTest, MetaGroupBeginsWithItsFounderAlone) {
   EXPECT_THAT(joiner[0].FirstVoters(), IsEmpty());
 }
 
+TEST(ReplicaSpecsTest, OnlyAnOwnerKeepsItsLeaseWhereLeasesAreOff) {
+  internal::v1::ClusterState state = State({kOne, kTwo, kThree}, {});
+  kv::v1::KeyspacePolicy& policy = *state.mutable_keyspaces(0)->mutable_policy();
+  policy.set_lease(kv::v1::LEASE_USE_OFF);
+  EXPECT_FALSE(SpecsOf(state, NodeId(2)).at(0).lease_enabled);
+  policy.set_replication(kv::v1::REPLICATION_QUORUM);
+  EXPECT_TRUE(SpecsOf(state, NodeId(2)).at(0).lease_enabled);
+}
+
 }  // namespace
 }  // namespace quorate

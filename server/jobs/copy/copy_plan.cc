@@ -97,6 +97,9 @@ absl::StatusOr<KeyspacePolicy> PolicyAfterCopy(KeyspacePolicy policy,
   asked.set_read_quorum(request.read_quorum());
   asked.set_write_quorum(request.write_quorum());
   RETURN_IF_ERROR(ChangeRegions(request.regions(), &policy));
+  const bool becomes_quorum = policy.replication() != kv::v1::REPLICATION_QUORUM &&
+                              request.replication() == kv::v1::REPLICATION_QUORUM;
+  const kv::v1::LeaseUse lease = becomes_quorum ? kv::v1::LEASE_USE_OFF : policy.lease();
   policy.MergeFrom(asked);
   if (policy.replication() != kv::v1::REPLICATION_QUORUM &&
       (request.read_quorum() != 0 || request.write_quorum() != 0)) {
@@ -107,6 +110,8 @@ absl::StatusOr<KeyspacePolicy> PolicyAfterCopy(KeyspacePolicy policy,
       setting.Set(0, &policy);
     }
   }
+  policy.set_lease(lease);  // CompletePolicy would turn it on
+  policy.set_lease_chosen(policy.lease_chosen() && lease == kv::v1::LEASE_USE_ON);
   if (policy.replication() != kv::v1::REPLICATION_QUORUM && request.replicas() == 0 &&
       policy.regions().empty() && policy.replicas() % 2 == 0) {
     return InvalidField(

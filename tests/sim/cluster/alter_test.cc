@@ -309,15 +309,16 @@ class AlterRaftTest : public AlterTest {
 
 TEST_F(AlterRaftTest, ReadsAndLeasesChangeWhileItServes) {
   ASSERT_TRUE(Write(kAltered, "k", "v").ok());
-  policy_.lease = client::LeaseUse::kOff;
-  ASSERT_TRUE(Alter().ok());
-  ASSERT_TRUE(AwaitThrough());
   EXPECT_EQ(Read(kAltered, "k").receipt.served_by, client::ServedBy::kLeaderReadIndex);
   policy_.lease = client::LeaseUse::kOn;
   ASSERT_TRUE(Alter().ok());
   ASSERT_TRUE(AwaitThrough());
   scheduler_.RunFor(seconds(1));
   EXPECT_EQ(Read(kAltered, "k").receipt.served_by, client::ServedBy::kLeaderLease);
+  policy_.lease = client::LeaseUse::kOff;
+  ASSERT_TRUE(Alter().ok());
+  ASSERT_TRUE(AwaitThrough());
+  EXPECT_EQ(Read(kAltered, "k").receipt.served_by, client::ServedBy::kLeaderReadIndex);
   policy_.replicas = 5;
   const auto refused = Alter();
   EXPECT_EQ(refused.outcome, client::Outcome::kNotDone);

@@ -112,6 +112,20 @@ TEST_P(UpgradeTest, NothingIsServedUntilTheLastNodeIsUpgraded) {
   ExpectServed(3);
 }
 
+TEST_P(UpgradeTest, LeasesAreTurnedOffOnceTheLastNodeIsUpgraded) {
+  const auto lease = [this] {
+    return cluster_.NewestView()->keyspace(kWithLeaders)->policy().lease();
+  };
+  UpgradeAllButOne();
+  EXPECT_EQ(lease(), kv::v1::LEASE_USE_ON);
+  Restart(3);
+  EXPECT_TRUE(
+      scheduler_.RunUntilTrue([&] { return lease() == kv::v1::LEASE_USE_OFF; }, seconds(60)));
+  ExpectAll("old");
+  const auto again = Create(kWithOwners);
+  EXPECT_TRUE(again.ok()) << again.status;
+}
+
 TEST_P(UpgradeTest, RemovingALostNodeEndsTheWait) {
   const uint64_t lost = UpgradeAllButOne();
   ExpectNothingServedWithout(lost);

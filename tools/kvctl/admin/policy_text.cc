@@ -99,7 +99,7 @@ std::optional<client::QuorumSize> QuorumSizeOf(std::string_view text) {
 }
 
 std::string_view NameOf(client::LeaseUse lease) {
-  return lease == client::LeaseUse::kOff ? "off" : "on";
+  return lease == client::LeaseUse::kOn ? "on" : "off";
 }
 
 std::string_view NameOf(client::ReplicaRole role) {

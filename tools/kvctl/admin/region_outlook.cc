@@ -61,7 +61,7 @@ std::pair<double, double> LatenciesMs(const Policy& policy, const std::string& r
   const double write = to_home + NthNearestMs(round_trips, regions.front().name, regions,
                                               (client::ReplicasOf(policy) / 2) + 1);
   if (client::ReadsSeeAllWrites(policy)) {
-    return {policy.lease == client::LeaseUse::kOff ? write : to_home, write};
+    return {policy.lease == client::LeaseUse::kOn ? to_home : write, write};
   }
   const double nearest = std::min(NthNearestMs(round_trips, region, regions, 1),
                                   NthNearestMs(round_trips, region, policy.read_replicas, 1));

@@ -35,8 +35,7 @@ std::string FlagsOf(const Policy& policy, const Policy& present) {
                     : present.atomic ? " --no-atomic"
                                      : "");
   } else {
-    const bool names_lease =
-        policy.lease != present.lease || policy.lease == client::LeaseUse::kOff;
+    const bool names_lease = policy.lease != present.lease;
     flags = fmt::format("--read {}{}", NameOf(policy.read),
                         names_lease ? fmt::format(" --lease {}", NameOf(policy.lease)) : "");
   }
@@ -142,8 +141,10 @@ Tuning Tune(const Samples& samples, const TuningGoals& goals) {
   const auto is_out = [&](const TunedSetting& each) {
     const Policy& policy = each.policy;
     const bool is_weaker =
-        (present.atomic && !policy.atomic) || client::OwnersIn(policy.write_quorum, policy) <
-                                                  client::OwnersIn(present.write_quorum, present);
+        (present.atomic && !policy.atomic) ||
+        (present.lease == client::LeaseUse::kOff && policy.lease == client::LeaseUse::kOn) ||
+        client::OwnersIn(policy.write_quorum, policy) <
+            client::OwnersIn(present.write_quorum, present);
     return std::tuple(!each.meets_goals, policy.durability != present.durability, is_weaker,
                       policy != present && samples.writes.size() < kWritesForAChangeMin);
   };

@@ -41,8 +41,8 @@ struct Tuning {
 
 // Compares the keyspace's read modes or quorum sizes, with and without fsync. Its choice has the
 // lowest median latency for the sampled mix of reads and writes, but gives up a guarantee only for
-// a tenth of that. It gives up fsync, `atomic` or part of the write quorum only if nothing else
-// meets the goals. This is a pure function.
+// a tenth of that. It gives up fsync, `atomic` or part of the write quorum, or takes a lease, only
+// if nothing else meets the goals. This is a pure function.
 [[nodiscard]] Tuning Tune(const Samples& samples, const TuningGoals& goals);
 
 }  // namespace quorate::kvctl
