@@ -102,7 +102,7 @@ class BackupFollower(Application):
             if verified.code not in (0, INCOMPLETE) or not is_sound(verified.json()["backups"]):
                 raise AssertionError(f"kvctl backup verify: {verified}")
             restored = other.kvctl("restore", self.store, "--regions", "any", "--replicas", "3", "--accept-older",
-                                   timeout=PATIENCE_S)
+                                   "--freeze-ttls", timeout=PATIENCE_S)
             if restored.code != 0:
                 raise AssertionError(f"kvctl restore: {restored}")
             for keyspace in self.run.keyspaces:

@@ -1,6 +1,7 @@
 """Backup, restore and undo, through kvctl against real nodes."""
 
 import base64
+import datetime
 import glob
 import hashlib
 import json
@@ -184,6 +185,7 @@ class BackupTest(ClusterTest):
         for name, (records, policy) in before.items():
             for old, new in zip(records, self.records(name), strict=True):
                 self.assertAlmostEqual(old.pop("ttl_ms", 0), new.pop("ttl_ms", 0), delta=HOUR_MS / 10)
+                self.assertEqual(old.pop("expires_at", None) is None, new.pop("expires_at", None) is None)
                 self.assertEqual(old, new)
             described = self.kvctl("keyspace", "describe", name).json()
             for setting in ("replication", "partitions", "routing", "read", "durability", "conflict", "ttl_ms"):
@@ -246,16 +248,39 @@ class BackupTest(ClusterTest):
     def test_the_golden_backup_restores(self):
         self.start(1)
         self.kvctl("backup", "verify", GOLDEN)
-        orders = self.kvctl("restore", GOLDEN, "--accept-older").json()["keyspaces"][1]
+        orders = self.kvctl("restore", GOLDEN, "--accept-older", "--freeze-ttls").json()["keyspaces"][1]
         self.assertEqual((orders["records"], orders["changes"]), (4, 2))
-        self.assertEqual([{**each, "ttl_ms": each.get("ttl_ms", 0) // HOUR_MS} for each in self.records("orders")],
+        records = self.records("orders")
+        del records[1]["expires_at"]
+        self.assertEqual([{**each, "ttl_ms": each.get("ttl_ms", 0) // HOUR_MS} for each in records],
                          [{"key": "cart", "value": "2 apples", "ttl_ms": 0},
                           {"key": "lease", "value": "held", "ttl_ms": 47},
                           {"key_b64": "/wA=", "value_b64": "AP4=", "ttl_ms": 0}])
         self.assertEqual(self.records("carts"), [{"key": "anna", "value": "plums", "siblings": [{"value": "pears"}]}])
         first = self.kvctl("backup", "list", GOLDEN).json()["backups"][0]["snapshots"][0]
-        self.kvctl("restore", GOLDEN, "orders", "--as", "earlier", "--at", first)
+        self.kvctl("restore", GOLDEN, "orders", "--as", "earlier", "--at", first, "--freeze-ttls")
         self.assertEqual(self.kvctl("get", "earlier", "gone").json()["value"], "soon")
+
+    def test_keys_that_have_expired_since_come_back_only_with_the_flag(self):
+        self.start(1)
+        for name in ("raft", "quorum"):
+            self.cluster.create_keyspace(name, "--replication", name, "--partitions", "1")
+            self.kvctl("put", name, "stays", "v", "--ttl", "30d")
+            self.kvctl("put", name, "goes", "v", "--ttl", "1h")
+        self.kvctl("backup", "create", self.store)
+        # The backup becomes two hours old. The name of a manifest has its checksum.
+        path, = pathlib.Path(self.store).glob("*/manifest-*")
+        earlier = (datetime.datetime.now(datetime.UTC) - datetime.timedelta(hours=2)).isoformat()
+        manifest = {**json.loads(path.read_text()), "time": earlier}
+        manifest["keyspaces"][0]["scanned_from"] = earlier
+        text = json.dumps(manifest).encode()
+        path.unlink()
+        path.with_name(f"{path.name.rsplit('-', 1)[0]}-{hashlib.sha256(text).hexdigest()[:16]}.json").write_bytes(text)
+        for name in ("raft", "quorum"):
+            self.kvctl("restore", self.store, name, "--as", f"{name}-timely")
+            self.assertEqual(list(self.cluster.export(f"{name}-timely")), ["stays"])
+            self.kvctl("restore", self.store, name, "--as", f"{name}-frozen", "--freeze-ttls")
+            self.assertEqual(list(self.cluster.export(f"{name}-frozen")), ["goes", "stays"])
 
     def test_a_damaged_backup_is_refused_by_name_and_shows_nothing(self):
         def name_outside(path):

@@ -1,11 +1,13 @@
 """kvctl import and export with real nodes: forms of files, batches, and going on where a run was broken off."""
 
+import datetime
 import glob
 import gzip
 import json
 import os
 import pathlib
 import subprocess
+import time
 import unittest.mock
 
 import cluster
@@ -72,6 +74,27 @@ class ImportTest(ClusterTest):
             backup = self.nodes.kvctl("export", "from", "--format", form).bytes
             self.assert_code(DONE, self.nodes.kvctl("import", "to", "-", stdin=backup))
             self.assertEqual(self.nodes.kvctl("get", "to", "k", "--ttl").json()["ttl_ms"], 0)
+
+    def test_an_import_gives_only_the_time_that_is_still_left(self):
+        self.assert_code(DONE, self.nodes.kvctl_again("put", "t", "k", "v", "--ttl", "5h"))
+        for flags in ((), ("--no-snapshot",)):
+            exported = self.nodes.kvctl("export", "t", *flags).json()
+            ends = datetime.datetime.fromisoformat(exported["expires_at"])
+            self.assertAlmostEqual(ends.timestamp(), time.time() + 5 * 3600, delta=600)
+        text = "".join(
+            json.dumps({**exported, "key": key, "expires_at": (ends - datetime.timedelta(hours=age)).isoformat()})
+            + "\n" for key, age in (("older", 3), ("expired", 6))).encode()
+
+        def hours_left(key):
+            return round(self.nodes.kvctl("get", "t", key, "--ttl").json()["ttl_ms"] / 3_600_000)
+
+        counts = self.nodes.kvctl("import", "t", "-", stdin=text).json()
+        self.assertEqual((counts["records"], counts["expired"]), (1, 1))
+        self.assertEqual((list(self.nodes.export("t")), hours_left("older")), (["k", "older"], 2))
+        self.assert_code(DONE, self.nodes.kvctl("import", "t", "-", "--freeze-ttls", stdin=text))
+        self.assertEqual([hours_left(key) for key in ("older", "expired")], [5, 5])
+        undated = self.nodes.kvctl("import", "t", "-", stdin=b'{"key":"k","value":"v","ttl":"1h"}', output="plain")
+        self.assertIn("count from now", undated.errors)
 
     def test_siblings_come_back_as_siblings(self):
         self.nodes.create_keyspace("s", "--partitions", "1", "--replication", "quorum", "--conflict", "siblings")

@@ -179,9 +179,11 @@ class LostRegionTest(ClusterTest):
     def in_us(self, *words, **options):
         return self.nodes.kvctl("--region", "us", *words, endpoints=self.us, **options)
 
-    def test_count_and_del_fail_and_name_the_flag_that_accepts_less(self):
+    def test_count_export_and_del_fail_and_name_the_flag_that_accepts_less(self):
         for words, flag in ((("count", "carts"), "--quorum local"), (("count", "orders"), "--read any"),
                             (("count", "quick"), "--quorum 1"), (("count", "sloppy"), "--quorum 1"),
+                            (("export", "carts"), "--quorum local"), (("export", "quick"), "--quorum 1"),
+                            (("export", "sloppy"), "--quorum 1"),
                             (("del", "carts", "--prefix", "anna/", "--yes"), "--quorum local")):
             refused = self.in_us(*words, timeout=1)
             self.assertNotEqual(refused.code, DONE, refused)

@@ -385,6 +385,17 @@ class ReleasedTest(ClusterTest):
         self.restart(node, NEW)
         self.assert_kept()
 
+    def test_an_older_cluster_restores_ttls_only_frozen(self):
+        self.start_old_cluster(1)
+        self.users[OLD].create_keyspace("logins", "--partitions", "1", "--replicas", "1")
+        self.kvctl(OLD, "put", "logins", "anna", "value", "--ttl", "1h")
+        store = self.path("backups")
+        self.kvctl(OLD, "backup", "create", store)
+        for words in (("restore", store, "--as", "restored"), ("keyspace", "clone", "logins", "cloned")):
+            self.assertIn("--freeze-ttls", self.kvctl(NEW, *words, code=cluster.REFUSED).errors)
+            self.kvctl(NEW, *words, "--freeze-ttls")
+            self.kvctl(NEW, "get", words[-1], "anna")
+
     def test_kvctl_keeps_its_json_names(self):
         self.start_old_cluster(1)
         self.write_what_is_kept()

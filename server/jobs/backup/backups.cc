@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <chrono>
 #include <map>
+#include <optional>
 #include <string_view>
 #include <utility>
 #include <vector>
@@ -12,6 +13,7 @@
 #include "server/cluster/state/keyspace_policy.h"
 #include "server/jobs/backup/record_loads.h"
 #include "server/jobs/backup/snapshot_coordinator.h"
+#include "server/replication/clock_skew.h"
 #include "server/service/validate.h"
 
 namespace quorate {
@@ -55,6 +57,27 @@ absl::StatusOr<GroupPlace> PartitionOfJob(const kv::v1::Keyspace& keyspace, uint
     return InvalidField("partition", fmt::format("must be below {}", keyspace.partitions_size()));
   }
   return GroupPlace{&keyspace, &keyspace.partitions(static_cast<int>(partition))};
+}
+
+// Returns the time of day if the clocks of most nodes show it, counting the silent ones too. The
+// median of the live nodes alone is not enough: of two, one wrong clock moves it.
+std::optional<WallMicros> AgreedTime(const ClusterView& view, const Liveness& liveness,
+                                     WallMicros own_us) {
+  const Duration offset = liveness.OwnClockOffset().value_or(Duration::zero());
+  const WallMicros median_us = own_us - offset / std::chrono::microseconds(1);
+  size_t nodes = 0;
+  size_t agreeing = 0;
+  for (const internal::v1::NodeRecord& record : view.state().nodes()) {
+    if (!record.node().removed()) {
+      const NodeId node(record.node().node_id());
+      const bool agrees = node == view.self()
+                              ? std::chrono::abs(offset) <= kClockSkewMax
+                              : liveness.ConfirmsTime(node, median_us, kClockSkewMax);
+      ++nodes;
+      agreeing += agrees ? 1 : 0;
+    }
+  }
+  return 2 * agreeing > nodes ? std::optional(median_us) : std::nullopt;
 }
 
 }  // namespace
@@ -168,7 +191,11 @@ Coroutine<kv::v1::RecordPage> Backups::Serve(SharedView view, kv::v1::ReadRecord
   if (!place.ok()) {
     co_return place.status();
   }
-  co_return co_await reads_.Read(view, *place, std::move(request), deadline);
+  CO_ASSIGN(kv::v1::RecordPage page, reads_.Read(view, *place, std::move(request), deadline));
+  if (IsQuorum(**keyspace)) {
+    page.set_ttls_from_us(static_cast<uint64_t>(parts_.clock->WallNow()));
+  }
+  co_return page;
 }
 
 Coroutine<kv::v1::TakeSnapshotResponse> Backups::Serve(SharedView view,
@@ -233,8 +260,10 @@ Coroutine<kv::v1::LoadRecordsResponse> Backups::Serve(SharedView view,
                         fmt::format("{} has reached its storage quota: raise it, and continue",
                                     RealName(request.keyspace())));
   }
-  co_return co_await LoadRecords(parts_.partition_client, view, *place, std::move(request),
-                                 parts_.clock->WallNow(), deadline);
+  const WallMicros own_us = parts_.clock->WallNow();
+  const LoadTime now{.own_us = own_us, .agreed_us = AgreedTime(*view, *parts_.liveness, own_us)};
+  co_return co_await LoadRecords(parts_.partition_client, view, *place, std::move(request), now,
+                                 deadline);
 }
 
 }  // namespace quorate

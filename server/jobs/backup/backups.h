@@ -5,6 +5,7 @@
 
 #include "common/periodic_task.h"
 #include "common/random.h"
+#include "server/cluster/peers/liveness.h"
 #include "server/entry/admin_interface.h"
 #include "server/entry/admission_window.h"
 #include "server/jobs/backup/record_reads.h"
@@ -30,6 +31,7 @@ class Backups {
     const DataStore* data;
     uint64_t seed;
     AdmissionWindow* window;
+    const Liveness* liveness;
   };
 
   explicit Backups(const Parts& parts);

@@ -7,6 +7,7 @@
 #include "absl/container/flat_hash_set.h"
 #include "fmt/format.h"
 #include "proto/error_detail.h"
+#include "proto/feature_level.h"
 #include "server/cluster/state/keyspace_policy.h"
 #include "server/cluster/state/replica_specs.h"
 #include "server/quorum/quorum_view.h"
@@ -25,6 +26,8 @@ using kv::v1::StoredRecord;
 constexpr int64_t kStampAheadUsMax = 60'000'000;
 // Merging owners after a network partition can give more siblings than a write allows.
 constexpr int kLoadedSiblingsMax = 1024;
+// The year 10000. Adding a ttl to it cannot overflow.
+constexpr uint64_t kTtlsFromUsMax = 253'402'300'800'000'000;
 
 // Returns what is wrong with the record, or null.
 const char* FaultOfRecord(const StoredRecord& record, const GroupPlace& place) {
@@ -71,6 +74,26 @@ absl::Status AdoptRecords(const GroupPlace& place, WallMicros now_us, LoadRecord
   return absl::OkStatus();
 }
 
+absl::Status CheckTtlsCanCount(const ClusterView& view, const GroupPlace& place,
+                               const LoadRecordsRequest& request, const LoadTime& now) {
+  if (request.ttls_from_us() == 0) {
+    return absl::OkStatus();
+  }
+  if (request.ttls_from_us() > kTtlsFromUsMax) {
+    return InvalidField("ttls_from_us", "must be before the year 10000");
+  }
+  if (view.feature_level() < kStopsCountFrom) {  // the caller may know of a later upgrade
+    return MakeError(kv::v1::REASON_TOO_STALE, kv::v1::OUTCOME_NOT_DONE,
+                     "ttls cannot count from the snapshot until all nodes are upgraded");
+  }
+  return now.agreed_us || IsQuorum(*place.keyspace)
+             ? absl::OkStatus()
+             : MakeError(kv::v1::REASON_TOO_STALE, kv::v1::OUTCOME_NOT_DONE,
+                         "no majority of the nodes agrees on the time of day, so it is unknown "
+                         "which keys have expired: start the nodes and set their clocks, or begin "
+                         "anew with --freeze-ttls");
+}
+
 // The dots of siblings named owners of the source. Here they get owner 0, which never writes.
 SiblingSet SiblingsOf(StoredRecord* record) {
   SiblingSet set;
@@ -83,6 +106,8 @@ SiblingSet SiblingsOf(StoredRecord* record) {
 }
 
 Command MergesOf(const QuorumPartition& partition, WallMicros now_us, LoadRecordsRequest* request) {
+  const uint64_t ttls_from_us =
+      request->ttls_from_us() != 0 ? request->ttls_from_us() : static_cast<uint64_t>(now_us);
   Command command;
   command.mutable_merges()->set_loaded(request->through());
   for (StoredRecord& record : *request->mutable_records()) {
@@ -97,7 +122,7 @@ Command MergesOf(const QuorumPartition& partition, WallMicros now_us, LoadRecord
     } else {
       merge.set_version(std::move(*record.mutable_version()));
       merge.set_value(std::move(*record.mutable_value()));
-      merge.set_expiry_us(ExpiryAfter(record.ttl_ms(), static_cast<uint64_t>(now_us)));
+      merge.set_expiry_us(ExpiryAfter(record.ttl_ms(), ttls_from_us));
     }
   }
   return command;
@@ -122,16 +147,17 @@ Coroutine<> LoadOwner(PartitionClient* partition_client, QuorumPartition::Owner 
 
 Coroutine<kv::v1::LoadRecordsResponse> LoadRecords(PartitionClient* partition_client,
                                                    SharedView view, GroupPlace place,
-                                                   LoadRecordsRequest request, WallMicros now_us,
+                                                   LoadRecordsRequest request, LoadTime now,
                                                    MonotonicTime deadline) {
-  if (absl::Status status = AdoptRecords(place, now_us, &request); !status.ok()) {
+  absl::Status status = AdoptRecords(place, now.own_us, &request);
+  if (status.Update(CheckTtlsCanCount(*view, place, request, now)); !status.ok()) {
     co_return status;
   }
   uint64_t loaded = kAllLoaded;
   if (IsQuorum(*place.keyspace)) {
     const QuorumPartition partition =
         QuorumPartitionIn(*view, *place.keyspace, *place.placement, {kv::v1::QUORUM_SIZE_ALL});
-    const Command command = MergesOf(partition, now_us, &request);
+    const Command command = MergesOf(partition, now.own_us, &request);
     loaded = partition.owners.empty() ? 0 : loaded;
     CO_TRY(ForEachIndex(partition.owners.size(), partition.owners.size(), [&](size_t i) {
       return LoadOwner(partition_client, partition.owners[i], &command, deadline, &loaded);
@@ -140,6 +166,11 @@ Coroutine<kv::v1::LoadRecordsResponse> LoadRecords(PartitionClient* partition_cl
     Command command;
     command.mutable_load()->set_after(request.after());
     command.mutable_load()->set_through(request.through());
+    if (request.through() == kAllLoaded && request.ttls_from_us() != 0) {
+      const WallMicros passed_us = *now.agreed_us - static_cast<WallMicros>(request.ttls_from_us());
+      command.mutable_load()->set_passed_us(
+          static_cast<uint64_t>(std::max<WallMicros>(passed_us, 0)));
+    }
     command.mutable_load()->mutable_records()->Swap(request.mutable_records());
     CO_ASSIGN(
         const internal::v1::AppliedResult result,

@@ -29,8 +29,10 @@ class BackupTest : public TransactingNodes {
   absl::Status Save(std::vector<std::string> names) {
     return Writer(std::move(names)).Save().status();
   }
-  absl::Status Restore(const std::string& keyspace, const std::string& as) {
-    return kvctl::Restore(&link_, &store_, {.keyspace = keyspace, .as = as, .accepts_older = true})
+  absl::Status Restore(const std::string& keyspace, const std::string& as,
+                       const kvctl::NewShape& shape = {}) {
+    return kvctl::Restore(&link_, &store_,
+                          {.keyspace = keyspace, .as = as, .accepts_older = true, .shape = shape})
         .status();
   }
   absl::StatusOr<kv::v1::TakeSnapshotResponse> Snapshot(const std::vector<std::string>& names) {

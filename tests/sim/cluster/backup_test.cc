@@ -91,7 +91,12 @@ TEST_F(BackupTest, RecordsKeepTheirStampsAndTtlsUnderANewEra) {
   const client::Version before = Read("three", "k1").version;
   scheduler_.RunFor(minutes(2));
 
-  ASSERT_TRUE(Restore("three", "copy").ok());
+  ASSERT_TRUE(Restore("three", "timely").ok());
+  EXPECT_TRUE(Read("timely", "k2").absent());
+  EXPECT_GT(Read("timely", "k1").ttl, minutes(56));
+  EXPECT_LT(Read("timely", "k1").ttl, minutes(57) + kSecond);
+
+  ASSERT_TRUE(Restore("three", "copy", {.freezes_ttls = true}).ok());
   EXPECT_TRUE(Read("copy", "k0").absent());
   const client::GetResult touched = Read("copy", "k1");
   EXPECT_EQ(touched.value, "v1");
@@ -262,8 +267,27 @@ TEST_F(BackupTest, AKeyspaceThatIsCreatedDuringTheCopyIsInTheSnapshot) {
   EXPECT_EQ(Read("copy", "k").value, "1");
 }
 
-TEST_F(BackupTest, NothingExpiresWhileARestoreIsUnfinished) {
+TEST_F(BackupTest, NoFrozenTtlEndsWhileARestoreIsUnfinished) {
   SetTtl("k", minutes(1));
+  Create("z", {.replicas = 1, .partitions = 1});
+  EXPECT_TRUE(Write("z", "k", "0").ok());
+  ASSERT_TRUE(Save({"three", "z"}).ok());
+  Drop("z");
+  Drop("three");
+  store_.fails = [](const std::string& path) {
+    return path.find("records-z") != std::string::npos;
+  };
+  ASSERT_FALSE(Restore("", "", {.freezes_ttls = true}).ok());
+  scheduler_.RunFor(minutes(2));
+  store_.fails = [](const auto& /*path*/) { return false; };
+  ASSERT_TRUE(Restore("", "", {.freezes_ttls = true}).ok());
+  EXPECT_GT(Read("three", "k").ttl, 50 * kSecond);
+  scheduler_.RunFor(minutes(1));
+  EXPECT_TRUE(Read("three", "k").absent());
+}
+
+TEST_F(BackupTest, TtlsEndOnTimeAfterAResumeThatSkipsTheirFiles) {
+  SetTtl("k", minutes(3));
   Create("z", {.replicas = 1, .partitions = 1});
   EXPECT_TRUE(Write("z", "k", "0").ok());
   ASSERT_TRUE(Save({"three", "z"}).ok());
@@ -276,9 +300,8 @@ TEST_F(BackupTest, NothingExpiresWhileARestoreIsUnfinished) {
   scheduler_.RunFor(minutes(2));
   store_.fails = [](const auto& /*path*/) { return false; };
   ASSERT_TRUE(Restore("", "").ok());
-  EXPECT_GT(Read("three", "k").ttl, 50 * kSecond);
-  scheduler_.RunFor(minutes(1));
-  EXPECT_TRUE(Read("three", "k").absent());
+  EXPECT_GT(Read("three", "k").ttl, 30 * kSecond);
+  EXPECT_LT(Read("three", "k").ttl, 61 * kSecond);
 }
 
 TEST_F(BackupTest, ABackupThatSavedNothingLeavesNoJob) {
@@ -335,6 +358,66 @@ TEST_F(BackupTest, ACloneOfAnIdleKeyspaceKeepsItsTtls) {
   scheduler_.RunFor(minutes(1));
   ASSERT_TRUE(kvctl::Clone(&link_, "three", "copy", {}, /*job_id=*/1).ok());
   EXPECT_LT(Read("copy", "k").ttl, 62 * kSecond);
+}
+
+TEST_F(BackupTest, ASlowCloneLengthensNoTtl) {
+  WriteKeys("three", 100, std::string(400, 'v'));
+  SetTtl("k", minutes(2));
+  SetTtl("k99", minutes(2));
+  SimLink slow(&scheduler_, &client_, {.bytes_per_second = 8000});
+  ASSERT_TRUE(kvctl::Clone(&slow, "three", "copy", {.partitions = 2}, /*job_id=*/1).ok());
+  for (const char* key : {"k", "k99"}) {
+    EXPECT_GT(Read("copy", key).ttl, 100 * kSecond) << key;
+    EXPECT_LT(Read("copy", key).ttl, 117 * kSecond) << key;
+  }
+}
+
+TEST_F(BackupTest, QuorumRecordsExpireWhenTheirOriginalsDo) {
+  client::Policy policy{.replication = client::Replication::kQuorum, .partitions = 1};
+  policy.ttl = minutes(2);
+  Create("q", policy);
+  scheduler_.RunFor(kSecond);
+  WriteKeys("q", 100, std::string(400, 'v'));
+  SimLink slow(&scheduler_, &client_, {.bytes_per_second = 8000});  // it reads k99 seconds later
+  ASSERT_TRUE(kvctl::BackupWriter(&slow, &store_, {.names = {"q"}}).Save().ok());
+  scheduler_.RunFor(minutes(1));
+  ASSERT_TRUE(Restore("q", "copy").ok());
+  ASSERT_TRUE(kvctl::Clone(&link_, "q", "clone", {}, /*job_id=*/1).ok());
+  for (const char* name : {"copy", "clone"}) {
+    const client::GetResult copied = Read(name, "k99");
+    EXPECT_LT(copied.ttl, minutes(1)) << name;
+    EXPECT_GE(copied.ttl, Read("q", "k99").ttl) << name;
+  }
+  scheduler_.RunFor(minutes(1));
+  ASSERT_TRUE(Restore("q", "late").ok());
+  EXPECT_TRUE(Read("late", "k99").absent());
+  ASSERT_TRUE(Restore("q", "frozen", {.freezes_ttls = true}).ok());
+  EXPECT_GT(Read("frozen", "k99").ttl, minutes(1));
+}
+
+TEST_F(BackupTest, NoSingleNodesClockEndsARestoredTtl) {
+  SetTtl("k", hours(1));
+  ASSERT_TRUE(Save({"three"}).ok());
+  for (uint32_t machine = 1; machine <= cluster_.size(); ++machine) {
+    cluster_.machine(machine).clock().JumpWall(hours(48));
+    scheduler_.RunFor(30 * kSecond);
+    const std::string name = "copy" + std::to_string(machine);
+    ASSERT_TRUE(Restore("three", name).ok());
+    EXPECT_GT(Read(name, "k").ttl, minutes(55));
+    cluster_.machine(machine).clock().JumpWall(-hours(48));
+  }
+}
+
+TEST_F(BackupTest, OnlyTtlsNeedMostClocksToAgree) {
+  SetTtl("k", hours(1));
+  ASSERT_TRUE(Save({"a", "three"}).ok());
+  for (uint32_t machine = 1; machine <= cluster_.size(); ++machine) {
+    cluster_.machine(machine).clock().JumpWall(hours(machine));
+  }
+  scheduler_.RunFor(30 * kSecond);
+  EXPECT_THAT(std::string(Restore("three", "copy").message()), HasSubstr("--freeze-ttls"));
+  EXPECT_EQ(Restore("three", "frozen", {.freezes_ttls = true}), absl::OkStatus());
+  EXPECT_EQ(Restore("a", "plain"), absl::OkStatus());
 }
 
 TEST_F(BackupTest, NoSingleNodesClockDatesASnapshot) {

@@ -105,6 +105,14 @@ ClusterLink LinkOf(Context& context) {
           {.first_timeout = timeout, .timeout = timeout}};
 }
 
+absl::Status LearnClusterTime(Context& context, ClusterLink* link) {
+  kv::v1::GetClusterStateRequest request;
+  request.set_named_only(true);
+  const absl::Status status = link->Call(std::move(request)).status();
+  const client::Result* const failure = status.ok() ? nullptr : link->ResultOf(status);
+  return failure == nullptr ? status : context.Check(*failure);
+}
+
 size_t BytesOf(const kv::v1::StoredRecord& record) {
   size_t bytes = record.key().size() + record.value().size();
   for (const std::string& sibling : record.siblings()) {

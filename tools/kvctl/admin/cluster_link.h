@@ -207,6 +207,9 @@ std::vector<R> ClusterLink::WaitForAll(size_t count, Ask ask) {
 // Returns a link with the command's client and timeout. Context::Connect must have succeeded.
 [[nodiscard]] ClusterLink LinkOf(Context& context);
 
+// Makes the link's WallNow go by the cluster's clock. A failure is the command's error.
+absl::Status LearnClusterTime(Context& context, ClusterLink* link);
+
 // Returns the size of a record's key and values.
 [[nodiscard]] size_t BytesOf(const kv::v1::StoredRecord& record);
 

@@ -12,6 +12,12 @@
 
 namespace quorate::kvctl {
 
+// Returns whether the keyspace is sloppy, or still changing from that.
+[[nodiscard]] inline bool MayHaveHints(const kv::v1::Keyspace& keyspace) {
+  return keyspace.policy().on_partition() == kv::v1::ON_PARTITION_SLOPPY ||
+         keyspace.change().from().on_partition() == kv::v1::ON_PARTITION_SLOPPY;
+}
+
 // Succeeds once each node that could hold hints for the keyspace has been seen without any. Fails
 // with ABORTED after `timeout`, and names a node.
 absl::Status AwaitDeliveredHints(ClusterLink& link, const std::string& keyspace,

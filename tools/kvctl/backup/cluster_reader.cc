@@ -4,6 +4,7 @@
 #include <deque>
 #include <utility>
 
+#include "common/api_limits.h"
 #include "common/status_macros.h"
 #include "fmt/format.h"
 #include "proto/error_detail.h"
@@ -33,6 +34,20 @@ std::vector<SavedKeyspace*> KeyspacesToPause(Manifest* state) {
     }
   }
   return keyspaces;
+}
+
+// A page's ttls count from when it was read. This makes them count from `origin`.
+void CountTtlsFrom(absl::Time origin, absl::Time now, kv::v1::RecordPage* page) {
+  const absl::Time read_at = page->ttls_from_us() == 0
+                                 ? now
+                                 : absl::FromUnixMicros(static_cast<int64_t>(page->ttls_from_us()));
+  for (kv::v1::StoredRecord& record : *page->mutable_records()) {
+    if (record.ttl_ms() != 0) {
+      const int64_t ttl_ms = absl::ToInt64Milliseconds(absl::Ceil(
+          read_at - origin + absl::Milliseconds(record.ttl_ms()), absl::Milliseconds(1)));
+      record.set_ttl_ms(std::min(static_cast<uint64_t>(std::max<int64_t>(ttl_ms, 1)), kTtlMsMax));
+    }
+  }
 }
 
 }  // namespace
@@ -77,9 +92,10 @@ absl::Status ClusterReader::Reconcile(Additions additions) {
   });
   auto& keyspaces = *state_->mutable_keyspaces();
   sloppy_.clear();
+  jobs_most_ = 0;
   for (const kv::v1::Keyspace& keyspace : now.keyspaces()) {
-    if (keyspace.policy().on_partition() == kv::v1::ON_PARTITION_SLOPPY ||
-        keyspace.change().from().on_partition() == kv::v1::ON_PARTITION_SLOPPY) {
+    jobs_most_ = std::max(jobs_most_, keyspace.backups_size());
+    if (MayHaveHints(keyspace)) {
       sloppy_.insert(keyspace.keyspace_id());
     }
     const auto known =
@@ -361,6 +377,11 @@ absl::Status ClusterReader::Take(SavedKeyspace* keyspace, int partition, kv::v1:
         fmt::format("the copy has not caught up with the writes to {} for a minute: {}write less",
                     keyspace->name(),
                     link_->options().bytes_per_second != 0 ? "raise --bytes-per-second, or " : ""));
+  }
+  if (!HasSnapshots(*keyspace)) {
+    CountTtlsFrom(TimeOfText(keyspace->scanned_from()), link_->WallNow(), &page);
+  } else if (keyspace->partitions(partition).era() == 0) {
+    options_.on_first_page(partition, page.cursor().time_us());
   }
   *keyspace->mutable_partitions(partition) = page.cursor();
   records_ += static_cast<uint64_t>(page.records_size());

@@ -18,7 +18,8 @@ namespace quorate::kvctl {
 class ClusterReader {
  public:
   // Gets each page's records, when the keyspace's cursors cover them and nothing later. A page
-  // that is `erased` says that the keyspace has left the state, and its records are void.
+  // that is `erased` says that the keyspace has left the state, and its records are void. The
+  // ttls of a quorum keyspace count from its `scanned_from`.
   using Sink = std::function<absl::Status(const SavedKeyspace& keyspace, kv::v1::RecordPage page)>;
 
   // Which errors only mark their keyspace with a failure, so that the others are still read.
@@ -29,6 +30,8 @@ class ClusterReader {
     std::string begin{};
     std::string end{};
     bool skips_hints = false;  // a sloppy keyspace may lack the writes that only stand-ins hold
+    // Gets a partition's present group time, before the sink gets any of its records.
+    std::function<void(int partition, uint64_t time_us)> on_first_page = [](auto... /*unused*/) {};
   };
 
   // The pointers must outlive it. It reads the keyspaces that `state` selects.
@@ -47,6 +50,8 @@ class ClusterReader {
   absl::Status ReadSnapshot();
   // Returns KEYSPACE_NOT_FOUND unless the state has every keyspace that it names.
   [[nodiscard]] absl::Status CheckAllFound() const;
+  // Returns the most jobs, with this one, that a keyspace had when the job was last registered.
+  [[nodiscard]] int jobs_most() const { return jobs_most_; }
   // Returns the error of the keyspace that was marked last.
   [[nodiscard]] const absl::Status& last_failure() const { return last_failure_; }
   // Renews or ends the job, and tells the cluster which keyspaces are backed up.
@@ -95,6 +100,7 @@ class ClusterReader {
   }
 
   uint64_t epoch_ = 0;  // of the cluster state from which the keyspaces are known
+  int jobs_most_ = 0;
   ClusterLink* const link_;
   Manifest* const state_;
   const uint64_t job_id_;

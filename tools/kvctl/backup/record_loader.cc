@@ -3,9 +3,11 @@
 #include <algorithm>
 #include <utility>
 
+#include "common/api_limits.h"
 #include "common/routing_key.h"
 #include "common/status_macros.h"
 #include "fmt/format.h"
+#include "proto/error_detail.h"
 #include "proto/keyspace_settings.h"
 
 namespace quorate::kvctl {
@@ -20,15 +22,16 @@ constexpr uint64_t kLoadedBytesPerLoad = 128;
 
 }  // namespace
 
-void CountExpiryFromCursor(const SavedKeyspace& source, kv::v1::StoredRecord* record) {
+void CountExpiryFromCursor(const SavedKeyspace& source, uint64_t hash,
+                           kv::v1::StoredRecord* record) {
   if (record->expiry_us() == 0) {
     return;
   }
-  const uint64_t hash = HashOfKey(record->key(), RoutingRuleOf(source.policy()));
   const auto partition = static_cast<int>(PartitionOfHash(hash, source.policy().partitions()));
-  const uint64_t now_us = source.partitions(partition).time_us();
-  if (record->expiry_us() > now_us) {
-    record->set_ttl_ms((record->expiry_us() - now_us + 999) / 1000);
+  // The difference is signed, since a clone may count from before the group time 0.
+  const uint64_t left_us = record->expiry_us() - source.partitions(partition).time_us();
+  if (static_cast<int64_t>(left_us) > 0) {
+    record->set_ttl_ms(std::min((left_us + 999) / 1000, kTtlMsMax));
   } else {
     record->set_deleted(true);
     record->clear_value();
@@ -49,6 +52,7 @@ bool RecordLoader::Skip(uint64_t records) {
   const bool has_all = std::ranges::all_of(
       partitions_, [&](const Partition& each) { return each.loaded >= number_ + records; });
   number_ += has_all ? records : 0;
+  may_have_ttls_ = may_have_ttls_ || (has_all && records != 0);
   return has_all;
 }
 
@@ -57,10 +61,22 @@ absl::Status RecordLoader::Add(const SavedKeyspace& source, kv::v1::StoredRecord
   const uint64_t hash = HashOfKey(record.key(), rule);
   const size_t index = PartitionOfHash(hash, target_.partitions);
   Partition& partition = partitions_[index];
+  CountExpiryFromCursor(source, hash, &record);
+  if (record.ttl_ms() != 0 && target_.ttls != Ttls::kFrozen) {
+    if (target_.ttls == Ttls::kRefused || ttls_from_ <= absl::UnixEpoch()) {
+      return MakeError(
+          kv::v1::REASON_NOT_AVAILABLE_YET, kv::v1::OUTCOME_NOT_DONE,
+          fmt::format("{} has keys with ttls, which cannot end on time {}; --freeze-ttls gives "
+                      "them the time that they had left, even if it has passed since",
+                      source.name(),
+                      target_.ttls == Ttls::kRefused ? "until all nodes are upgraded"
+                                                     : "because the backup has no date"));
+    }
+    may_have_ttls_ = true;
+  }
   if (++number_ <= partition.loaded) {
     return absl::OkStatus();
   }
-  CountExpiryFromCursor(source, &record);
   record.set_number(number_);
   const size_t bytes = BytesOf(record) + kLoadOverheadBytes;
   *partition.next.add_records() = std::move(record);
@@ -98,6 +114,9 @@ absl::Status RecordLoader::Send(size_t index, uint64_t through) {
   request.set_partition(static_cast<uint32_t>(index));
   request.set_after(partition.loaded);
   request.set_through(through);
+  if (may_have_ttls_ && target_.ttls == Ttls::kCounted && ttls_from_ > absl::UnixEpoch()) {
+    request.set_ttls_from_us(static_cast<uint64_t>(absl::ToUnixMicros(ttls_from_)));
+  }
   partition.sending = true;
   gathered_bytes_ -= bytes;
   sending_bytes_ += bytes;

@@ -1,13 +1,17 @@
 #include "tools/kvctl/backup/restore.h"
 
 #include <algorithm>
+#include <chrono>
 #include <deque>
+#include <functional>
 #include <optional>
 #include <set>
 #include <utility>
 
 #include "common/status_macros.h"
 #include "fmt/format.h"
+#include "proto/error_detail.h"
+#include "proto/feature_level.h"
 #include "proto/keyspace_settings.h"
 #include "proto/regions.h"
 #include "tools/kvctl/admin/node_statuses.h"
@@ -55,8 +59,8 @@ absl::StatusOr<kv::v1::KeyspacePolicy> Reshaped(kv::v1::KeyspacePolicy policy,
 // A keyspace's `restored_from` is BACKUP/MANIFEST, and then this, which stands for the command.
 std::string SourceSuffixOf(const RestoreOptions& options) {
   const std::string command =
-      fmt::format("{}/{}/{}{}{}", options.keyspace, options.as, options.at_text, options.cluster,
-                  options.one_moment ? "/" : "");
+      fmt::format("{}/{}/{}{}{}{}", options.keyspace, options.as, options.at_text, options.cluster,
+                  options.one_moment ? "/" : "", options.shape.freezes_ttls ? "" : " counted");
   return " " + Sha256Of(command).substr(0, 16);
 }
 
@@ -185,12 +189,23 @@ absl::StatusOr<BeginRestoreRequest> RequestFor(const Snapshot& snapshot, const S
   return request;
 }
 
+// An older node would ignore the time in a load.
+RecordLoader::Ttls TtlsIn(const kv::v1::GetClusterStateResponse& cluster, const NewShape& shape) {
+  using enum RecordLoader::Ttls;
+  const bool has_older = std::ranges::any_of(cluster.nodes(), [](const kv::v1::Node& node) {
+    return !node.removed() && node.feature_level() < kStopsCountFrom;
+  });
+  return shape.freezes_ttls ? kFrozen : has_older ? kRefused : kCounted;
+}
+
 // One keyspace to restore.
 struct RestorePart {
   std::string backup;
   SavedKeyspace* saved;
   std::string identity;
   BeginRestoreRequest request;
+  absl::Time ttls_from;
+  RecordLoader::Ttls ttls;
 };
 
 // Counts the files of a restore for its progress.
@@ -204,6 +219,7 @@ absl::Status LoadFiles(ClusterLink* link, FileStore* store, const RestorePart& p
                        RecordLoader* loader, RestoreProgress* progress) {
   constexpr uint64_t kRecordsBetweenReports = 64;
   const SavedKeyspace& saved = *part.saved;
+  loader->CountTtlsFrom(part.ttls_from);
   absl::Status status = loader->Begin();
   for (auto file = saved.files().begin(); file != saved.files().end() && status.ok(); ++file) {
     uint64_t read = 0;
@@ -267,15 +283,17 @@ absl::Status LoadAndShow(ClusterLink* link, FileStore* store,
     const RestorePart& part = parts[loaders.size()];
     const RecordLoader::Target target{.name = finish.names(i),
                                       .keyspace_id = finish.keyspace_ids(i),
-                                      .partitions = part.request.policy().partitions()};
+                                      .partitions = part.request.policy().partitions(),
+                                      .ttls = part.ttls};
     status = LoadFiles(link, store, part, &loaders.emplace_back(link, target, /*paced=*/true),
                        &progress);
   }
-  for (RecordLoader& loader : loaders) {  // only now, since their keys then begin to expire
+  for (RecordLoader& loader : loaders) {  // only now, since frozen ttls then begin to count
     status = status.ok() ? loader.Finish() : status;
   }
-  if (absl::IsDataLoss(status) && link->ResultOf(status) == nullptr) {
-    PurgeNew(link, before, finish);  // another snapshot needs their names
+  if ((absl::IsDataLoss(status) || ReasonOf(status) == kv::v1::REASON_NOT_AVAILABLE_YET) &&
+      link->ResultOf(status) == nullptr) {
+    PurgeNew(link, before, finish);  // another command needs their names
     return WithAdviceOnDamage(status);
   }
   if (!status.ok()) {
@@ -287,6 +305,47 @@ absl::Status LoadAndShow(ClusterLink* link, FileStore* store,
   }
   return link->Call(std::move(finish)).status();
 }
+
+// Gives a clone's records to its loader. The group times at its snapshot are not known yet, so the
+// ttls of a raft keyspace count from the clone's beginning.
+class CloneFeed {
+ public:
+  explicit CloneFeed(ClusterLink* link) : link_(link) {}
+
+  absl::Status Begin(const SavedKeyspace& source, RecordLoader::Target target,
+                     const NewShape& shape) {
+    kv::v1::GetClusterStateRequest request;
+    request.set_named_only(true);
+    ASSIGN_OR_RETURN(const auto cluster, link_->Call(std::move(request)));
+    target.ttls = TtlsIn(cluster, shape);
+    loader_.emplace(link_, std::move(target), /*paced=*/false);
+    loader_->CountTtlsFrom(link_->WallNow());
+    began_ = link_->Now();
+    at_beginning_ = source;
+    return absl::OkStatus();
+  }
+  void NoteGroupTime(int partition, uint64_t time_us) {
+    const auto since_us =
+        static_cast<uint64_t>((link_->Now() - began_) / std::chrono::microseconds(1));
+    at_beginning_.mutable_partitions(partition)->set_time_us(time_us - since_us);
+  }
+  absl::Status Add(const SavedKeyspace& source, kv::v1::RecordPage page) {
+    for (kv::v1::StoredRecord& record : *page.mutable_records()) {
+      if (record.ttl_ms() != 0) {  // of a quorum keyspace
+        loader_->CountTtlsFrom(TimeOfText(source.scanned_from()));
+      }
+      RETURN_IF_ERROR(loader_->Add(at_beginning_, std::move(record)));
+    }
+    return absl::OkStatus();
+  }
+  absl::Status Finish() { return loader_->Finish(); }
+
+ private:
+  ClusterLink* const link_;
+  std::optional<RecordLoader> loader_;
+  MonotonicTime began_{};
+  SavedKeyspace at_beginning_;  // its cursors have the group times at `began_`
+};
 
 void AddMissingOfUser(const kv::v1::User& saved, kv::v1::User now,
                       std::vector<kv::v1::AccessChange>* changes) {
@@ -366,7 +425,8 @@ absl::StatusOr<Choice> Restore(ClusterLink* link, FileStore* store, const Restor
       if (!tried.ok()) {
         return tried.status();
       }
-      parts.push_back({snapshot.backup, &saved, options.identity, *std::move(request)});
+      parts.push_back({snapshot.backup, &saved, options.identity, *std::move(request),
+                       TimeOfCopy(snapshot.manifest, saved), TtlsIn(*cluster, options.shape)});
     }
   }
   AnnounceChoice(*link, *choice, cluster->cluster_id());
@@ -382,15 +442,10 @@ absl::StatusOr<SavedKeyspace> Clone(ClusterLink* link, const std::string& from,
                                     const std::string& to, const NewShape& shape, uint64_t job_id) {
   Manifest state;
   state.add_names(from);
-  std::optional<RecordLoader> loader;
-  const auto load = [&loader](const auto& source, auto page) {
-    absl::Status status;
-    for (kv::v1::StoredRecord& record : *page.mutable_records()) {
-      status = status.ok() ? loader->Add(source, std::move(record)) : status;
-    }
-    return status;
-  };
-  ClusterReader reader(link, &state, job_id, load, {.skips_hints = shape.skips_hints});
+  CloneFeed feed(link);
+  ClusterReader reader(link, &state, job_id, std::bind_front(&CloneFeed::Add, &feed),
+                       {.skips_hints = shape.skips_hints,
+                        .on_first_page = std::bind_front(&CloneFeed::NoteGroupTime, &feed)});
   absl::Status status = reader.Begin();
   if (status = status.ok() ? reader.CheckAllFound() : status; !status.ok()) {
     return status;
@@ -408,11 +463,11 @@ absl::StatusOr<SavedKeyspace> Clone(ClusterLink* link, const std::string& from,
   const auto begun = link->Call(std::move(request));
   status = begun.status();
   if (begun.ok()) {
-    loader.emplace(link, RecordLoader::Target{to, begun->keyspace_id(), copy.policy().partitions()},
-                   /*paced=*/false);
-    status = reader.ReadSnapshot();
+    status = feed.Begin(state.keyspaces(0), {to, begun->keyspace_id(), copy.policy().partitions()},
+                        shape);
+    status = status.ok() ? reader.ReadSnapshot() : status;
     status = status.ok() ? reader.CheckAllFound() : status;
-    status = status.ok() ? loader->Finish() : status;
+    status = status.ok() ? feed.Finish() : status;
     kv::v1::FinishRestoreRequest finish;
     finish.add_names(to);
     finish.add_keyspace_ids(begun->keyspace_id());

@@ -20,7 +20,8 @@ struct NewShape {
   uint64_t budget_bytes = 0;
   bool evict_only_ttl = false;
   kv::v1::RegionChange regions{};
-  bool skips_hints = false;  // for a clone; as in ClusterReader::Options
+  bool skips_hints = false;   // for a clone; as in ClusterReader::Options
+  bool freezes_ttls = false;  // the time between the source's moment and the load does not count
 };
 
 struct RestoreOptions {

@@ -250,6 +250,10 @@ void AddShapeFlags(Command& command, NewShape& shape) {
       .OneOf({"on", "off"});
   command.Flag("--no-disk-check", &shape.skips_disk_check, "begin even if it seems not to fit")
       .NoEnvironment();
+  command
+      .Flag("--freeze-ttls", &shape.freezes_ttls,
+            "give keys the time that they had left, even if it has passed since")
+      .NoEnvironment();
 }
 
 }  // namespace

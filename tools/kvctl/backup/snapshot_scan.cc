@@ -10,6 +10,7 @@
 #include "common/status_macros.h"
 #include "fmt/format.h"
 #include "proto/error_detail.h"
+#include "proto/keyspace_settings.h"
 #include "tools/kvctl/backup/backup_run.h"
 #include "tools/kvctl/backup/cluster_reader.h"
 #include "tools/kvctl/backup/record_loader.h"
@@ -24,25 +25,13 @@ constexpr int kSnapshotScansMax = 3;
 // A keyspace has 16 jobs at most. Exports, running or killed, must leave some for backups.
 constexpr int kJobsWithExportMax = 12;
 
-absl::Status CheckJobsAreLeft(ClusterReader* reader) {
-  ASSIGN_OR_RETURN(const auto registered, reader->Register());
-  for (const kv::v1::Keyspace& keyspace : registered.keyspaces()) {
-    if (keyspace.backups_size() > kJobsWithExportMax) {
-      return absl::FailedPreconditionError(fmt::format(
-          "{} has {} other exports and backups, running or killed; see `kvctl backup jobs`",
-          keyspace.name(), keyspace.backups_size() - 1));
-    }
-  }
-  return absl::OkStatus();
-}
-
 std::string SortDirectory() {
   const char* const named = std::getenv("TMPDIR");
   return named != nullptr && *named != '\0' ? named : "/var/tmp";  // /tmp may be memory
 }
 
-absl::StatusOr<SavedKeyspace> ReadMoment(ClusterLink* link, const std::string& keyspace,
-                                         const client::ScanRange& range, RecordSorter* sorter) {
+absl::StatusOr<Manifest> ReadMoment(ClusterLink* link, const std::string& keyspace,
+                                    const client::ScanRange& range, RecordSorter* sorter) {
   Manifest state;
   state.add_names(keyspace);
   const ClusterReader::Options options{
@@ -56,19 +45,28 @@ absl::StatusOr<SavedKeyspace> ReadMoment(ClusterLink* link, const std::string& k
   };
   ClusterReader reader(link, &state, KernelSeed() | 1, add, options);
   RETURN_IF_ERROR(reader.Begin());
-  absl::Status status = CheckJobsAreLeft(&reader);
-  status = status.ok() ? reader.ReadSnapshot() : status;
+  const absl::Status status =
+      reader.jobs_most() <= kJobsWithExportMax
+          ? reader.ReadSnapshot()
+          : absl::FailedPreconditionError(fmt::format(
+                "{} has {} other exports and backups, running or killed; see `kvctl backup jobs`",
+                keyspace, reader.jobs_most() - 1));
   reader.Abandon();
   RETURN_IF_ERROR(status.ok() ? reader.CheckAllFound() : status);
-  return state.keyspaces(0);
+  return state;
 }
 
-absl::Status PassPages(const SavedKeyspace& source, RecordSorter* sorter, uint32_t page_bytes,
-                       const std::function<absl::Status(Entries&)>& on_page) {
+absl::Status PassPages(const Manifest& moment, RecordSorter* sorter, uint32_t page_bytes,
+                       const TakePage& on_page) {
+  const SavedKeyspace& source = moment.keyspaces(0);
+  const RoutingRule rule = RoutingRuleOf(source.policy());
+  const absl::Time time = TimeOfCopy(moment, source);
   Entries page;
   size_t bytes = 0;
   RETURN_IF_ERROR(sorter->Drain([&](kv::v1::StoredRecord record) {
-    CountExpiryFromCursor(source, &record);
+    if (record.expiry_us() != 0) {
+      CountExpiryFromCursor(source, HashOfKey(record.key(), rule), &record);
+    }
     if (record.deleted()) {
       return absl::OkStatus();
     }
@@ -85,16 +83,16 @@ absl::Status PassPages(const SavedKeyspace& source, RecordSorter* sorter, uint32
     }
     bytes = 0;
     Entries full = std::exchange(page, {});
-    return on_page(full);
+    return on_page(full, time);
   }));
-  return on_page(page);
+  return on_page(page, time);
 }
 
 }  // namespace
 
 absl::Status ScanSnapshot(Context& context, const std::string& keyspace,
                           const client::ScanRange& range, uint32_t page_bytes,
-                          const std::function<absl::Status(Entries&)>& on_page) {
+                          const TakePage& on_page) {
   BackupRun run(context);
   ASSIGN_OR_RETURN(ClusterLink* const link, run.Connect(0, context.options().timeout));
   for (int scan = 1;; ++scan) {

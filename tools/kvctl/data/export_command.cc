@@ -7,7 +7,7 @@
 
 #include "common/status_macros.h"
 #include "fmt/format.h"
-#include "tools/kvctl/admin/replica_statuses.h"
+#include "tools/kvctl/admin/cluster_link.h"
 #include "tools/kvctl/backup/snapshot_scan.h"
 #include "tools/kvctl/cli/commands.h"
 #include "tools/kvctl/data/range_scanner.h"
@@ -25,14 +25,8 @@ struct ExportFlags : ScanFlags {
 
 absl::StatusOr<bool> TakesSnapshot(Context& context, const ExportFlags& flags,
                                    const RangeScanner& scanner) {
-  if (flags.skips_snapshot ||
+  if (flags.skips_snapshot || scanner.is_quorum() ||
       (context.options().typed_flags.contains("--read") && flags.read != "linearizable")) {
-    return false;
-  }
-  const auto state = context.client()->GetClusterState(context.admin_options());
-  RETURN_IF_ERROR(context.Check(state));
-  const client::KeyspaceInfo* const known = FindKeyspace(state.state, flags.keyspace);
-  if (known != nullptr && known->policy.replication == client::Replication::kQuorum) {
     return false;
   }
   // What a scan refuses, such as a Redis keyspace or a wrong range, is refused in the same words.
@@ -42,9 +36,16 @@ absl::StatusOr<bool> TakesSnapshot(Context& context, const ExportFlags& flags,
   return true;
 }
 
+absl::Status ScanPages(Context& context, RangeScanner* scanner, const TakePage& on_page) {
+  ClusterLink link = LinkOf(context);
+  RETURN_IF_ERROR(LearnClusterTime(context, &link));
+  return scanner->Run(kExportPageBytes,
+                      [&](Entries& entries) { return on_page(entries, link.WallNow()); });
+}
+
 absl::Status Export(Context& context, const ExportFlags& flags) {
   RangeScanner scanner(context, flags);
-  RETURN_IF_ERROR(scanner.Open(/*newest=*/true));
+  RETURN_IF_ERROR(scanner.OpenForAllWrites());
   ASSIGN_OR_RETURN(const bool takes_snapshot, TakesSnapshot(context, flags, scanner));
   // Restored into a keyspace like this one, a key that is to stay would get the keyspace's ttl.
   const Ttl without_expiry = scanner.has_ttl() ? Ttl(client::kNeverExpires) : Ttl();
@@ -52,7 +53,7 @@ absl::Status Export(Context& context, const ExportFlags& flags) {
   std::string_view head = is_csv ? kRecordCsvHead : "";
   std::string lines;
   uint64_t records = 0;
-  const auto write = [&](Entries& entries) -> absl::Status {
+  const auto write = [&](Entries& entries, absl::Time ttls_from) -> absl::Status {
     lines += std::exchange(head, "");
     for (client::ScanEntry& entry : entries) {
       if (is_csv && !entry.siblings.empty()) {
@@ -61,10 +62,13 @@ absl::Status Export(Context& context, const ExportFlags& flags) {
                                         "leave out --format csv",
                                         Printable(entry.key)));
       }
-      const Record record{.key = std::move(entry.key),
-                          .value = std::move(entry.value),
-                          .siblings = std::move(entry.siblings),
-                          .ttl = entry.ttl ? entry.ttl : without_expiry};
+      Record record{.key = std::move(entry.key),
+                    .value = std::move(entry.value),
+                    .siblings = std::move(entry.siblings),
+                    .ttl = entry.ttl ? entry.ttl : without_expiry};
+      if (record.ttl > client::kNeverExpires) {
+        record.expires_at = ttls_from + absl::FromChrono(*record.ttl);
+      }
       lines += is_csv ? RecordCsvLine(record) : RecordLine(record) + "\n";
       ++records;
     }
@@ -78,7 +82,7 @@ absl::Status Export(Context& context, const ExportFlags& flags) {
   };
   absl::Status status = takes_snapshot ? ScanSnapshot(context, flags.keyspace, scanner.range(),
                                                       kExportPageBytes, write)
-                                       : scanner.Run(kExportPageBytes, write);
+                                       : ScanPages(context, &scanner, write);
   context.Write(lines);
   if (status.ok() && std::fflush(stdout) == 0 && std::ferror(stdout) == 0) {
     if (!takes_snapshot) {

@@ -27,13 +27,9 @@ const client::Policy& FormerPolicy(const client::KeyspaceInfo& keyspace) {
   return keyspace.change ? keyspace.change->from : keyspace.policy;
 }
 
-bool MayHaveHints(const client::KeyspaceInfo& keyspace) {
-  return keyspace.policy.on_partition == client::OnPartition::kSloppy ||
-         FormerPolicy(keyspace).on_partition == client::OnPartition::kSloppy;
-}
-
 // Returns the read quorum that meets the owners of every acknowledged write.
-client::QuorumSize QuorumThatMeetsWrites(const client::KeyspaceInfo& keyspace) {
+client::QuorumSize QuorumThatMeetsWrites(const client::KeyspaceInfo& keyspace,
+                                         bool may_have_hints) {
   using enum client::QuorumSize;
   const client::Policy& policy = keyspace.policy;
   const client::Policy& former = FormerPolicy(keyspace);
@@ -42,13 +38,12 @@ client::QuorumSize QuorumThatMeetsWrites(const client::KeyspaceInfo& keyspace) {
   }
   const uint32_t written = std::min(client::OwnersIn(policy.write_quorum, policy),
                                     client::OwnersIn(former.write_quorum, policy));
-  return MayHaveHints(keyspace) ? kAll
-                                : static_cast<client::QuorumSize>(policy.replicas + 1 - written);
+  return may_have_hints ? kAll : static_cast<client::QuorumSize>(policy.replicas + 1 - written);
 }
 
 }  // namespace
 
-absl::Status RangeScanner::Open(bool newest) {
+absl::Status RangeScanner::Open() {
   const Encoding encoding = context_.options().encoding;
   RETURN_IF_ERROR(ReadNamedBytes("--prefix", flags_.prefix, encoding, &range_.prefix));
   RETURN_IF_ERROR(ReadNamedBytes("--begin", flags_.begin, encoding, &range_.begin));
@@ -56,17 +51,6 @@ absl::Status RangeScanner::Open(bool newest) {
   RETURN_IF_ERROR(
       ReadNamedBytes("--routing-key", flags_.routing_key, encoding, &range_.routing_key));
   ASSIGN_OR_RETURN(client_, context_.Connect());
-  if (newest) {
-    const auto state = client_->GetClusterState(context_.admin_options());
-    RETURN_IF_ERROR(context_.Check(state));
-    // A keyspace that this state does not have yet may use Raft.
-    const client::KeyspaceInfo* const known = FindKeyspace(state.state, flags_.keyspace);
-    has_ttl_ = known != nullptr && known->policy.ttl > client::kNeverExpires;
-    if (flags_.read.empty() &&
-        (known == nullptr || known->policy.replication != client::Replication::kQuorum)) {
-      flags_.read = "linearizable";
-    }
-  }
   options_.timeout = context_.options().timeout;
   options_.keys_only = flags_.keys_only;
   options_.reverse = flags_.reverse;
@@ -74,12 +58,14 @@ absl::Status RangeScanner::Open(bool newest) {
 }
 
 absl::Status RangeScanner::OpenForAllWrites() {
-  RETURN_IF_ERROR(Open(/*newest=*/false));
+  RETURN_IF_ERROR(Open());
   const auto state = client_->GetClusterState(context_.admin_options());
   RETURN_IF_ERROR(context_.Check(state));
   // A keyspace that this state does not have yet may use Raft.
   const client::KeyspaceInfo* const known = FindKeyspace(state.state, flags_.keyspace);
-  if (known == nullptr || known->policy.replication != client::Replication::kQuorum) {
+  has_ttl_ = known != nullptr && known->policy.ttl > client::kNeverExpires;
+  is_quorum_ = known != nullptr && known->policy.replication == client::Replication::kQuorum;
+  if (!is_quorum_) {
     if (flags_.read.empty()) {
       options_.read = client::ReadMode::kLinearizable;
       way_out_ =
@@ -91,19 +77,21 @@ absl::Status RangeScanner::OpenForAllWrites() {
     return absl::OkStatus();
   }
   const client::Policy& policy = known->policy;
-  options_.quorum = QuorumThatMeetsWrites(*known);
+  kv::v1::Keyspace wire;
+  client::ToWire(policy, wire.mutable_policy());
+  client::ToWire(FormerPolicy(*known), wire.mutable_change()->mutable_from());
+  options_.quorum = QuorumThatMeetsWrites(*known, MayHaveHints(wire));
   if (!client::ReadsSeeAllWrites(policy) || !client::ReadsSeeAllWrites(FormerPolicy(*known))) {
     way_out_ = client::HasRegionalQuorums(policy)
                    ? "; --quorum local accepts missing the keys that only other regions have"
                    : "; --quorum 1 accepts missing the keys that the policy's reads would miss";
   }
-  if (!MayHaveHints(*known)) {
+  if (!MayHaveHints(wire)) {
     return absl::OkStatus();
   }
-  kv::v1::KeyspacePolicy wire;
-  client::ToWire(policy, &wire);
   ClusterLink link = LinkOf(context_);
-  const absl::Status delivered = AwaitDeliveredHints(link, known->name, wire, options_.timeout);
+  const absl::Status delivered =
+      AwaitDeliveredHints(link, known->name, wire.policy(), options_.timeout);
   return delivered.ok() ? delivered
                         : CommandError(kExitCannotServe, "cannot-serve",
                                        std::string(delivered.message()) + way_out_);

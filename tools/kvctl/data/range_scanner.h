@@ -34,8 +34,7 @@ class RangeScanner {
  public:
   RangeScanner(Context& context, ScanFlags flags) : context_(context), flags_(std::move(flags)) {}
 
-  // With `newest`, scans of a Raft keyspace are linearizable unless --read says otherwise.
-  absl::Status Open(bool newest);
+  absl::Status Open();
   // Like Open, for scans that must find every acknowledged write unless a flag asks for less.
   absl::Status OpenForAllWrites();
   // Passes each page to `on_page` until that fails or the limit is reached. May be called again.
@@ -44,7 +43,8 @@ class RangeScanner {
 
   [[nodiscard]] const client::ScanRange& range() const { return range_; }
   [[nodiscard]] client::QuorumSize quorum() const { return options_.quorum; }
-  // Whether the keyspace has a default ttl. Valid only after Open(true).
+  // These two are valid only after OpenForAllWrites. The ttl is the keyspace's default.
+  [[nodiscard]] bool is_quorum() const { return is_quorum_; }
   [[nodiscard]] bool has_ttl() const { return has_ttl_; }
   [[nodiscard]] client::Keyspace keyspace() const { return client_->keyspace(flags_.keyspace); }
 
@@ -54,6 +54,7 @@ class RangeScanner {
   client::Client* client_ = nullptr;
   client::ScanRange range_;
   client::ScanOptions options_;
+  bool is_quorum_ = false;
   bool has_ttl_ = false;
   std::string way_out_;  // ends the message of a scan that found too few replicas
 };

@@ -11,7 +11,7 @@ namespace {
 
 absl::Status RunScan(Context& context, const ScanFlags& flags) {
   RangeScanner scanner(context, flags);
-  RETURN_IF_ERROR(scanner.Open(/*newest=*/false));
+  RETURN_IF_ERROR(scanner.Open());
   EntryPrinter printer(context, flags.keys_only, flags.show_ttl);
   return scanner.Run(0, [&printer](const Entries& entries) {
     for (const client::ScanEntry& entry : entries) {

@@ -10,6 +10,7 @@
 
 #include "common/status_macros.h"
 #include "fmt/format.h"
+#include "tools/kvctl/admin/cluster_link.h"
 #include "tools/kvctl/admin/replica_statuses.h"
 #include "tools/kvctl/cli/byte_argument.h"
 #include "tools/kvctl/cli/commands.h"
@@ -41,6 +42,7 @@ struct ImportFlags {
   std::string prefix;  // as typed
   bool if_absent = false;
   bool resume = false;
+  bool freezes_ttls = false;
 };
 
 using SteadyClock = std::chrono::steady_clock;
@@ -55,7 +57,8 @@ double SecondsSince(SteadyClock::time_point begin) {
   return std::chrono::duration<double>(SteadyClock::now() - begin).count();
 }
 
-void PrintSummary(Context& context, const ImportCounts& counts, double seconds, bool if_absent) {
+void PrintSummary(Context& context, const ImportCounts& counts, uint64_t expired, double seconds,
+                  bool if_absent) {
   const double rate = seconds > 0 ? static_cast<double>(counts.records) / seconds : 0;
   std::vector<std::string> columns = {"records", "bytes",  "seconds", "records_per_second",
                                       "unknown", "refused"};
@@ -65,7 +68,8 @@ void PrintSummary(Context& context, const ImportCounts& counts, double seconds, 
       {"seconds", seconds, "seconds", fmt::format("{:.1f}", seconds)},
       {"records_per_second", rate, "records_per_second", fmt::format("{:.0f}", rate)},
       {"unknown", counts.unknown},
-      {"refused", counts.refused}};
+      {"refused", counts.refused},
+      {"expired", expired}};
   if (if_absent) {
     columns.emplace_back("skipped");
     fields.push_back({"skipped", counts.skipped});
@@ -153,7 +157,8 @@ uint32_t BatchOf(const ImportFlags& flags) {
 struct ImportTarget {
   bool keeps_siblings = false;
   size_t value_bytes_max = client::kValueBytesMax;
-  std::string mark_path;  // empty: none is kept
+  std::string mark_path;              // empty: none is kept
+  const ClusterLink* link = nullptr;  // it knows the cluster's time; null if ttls are frozen
 };
 
 // If the keyspace is unknown, the first put reports that.
@@ -196,6 +201,7 @@ class ImportRun {
   }
   absl::Status SkipTo(const Checkpoint& mark);
   absl::Status PutAll();
+  void ReportTtls();
   void Poll();
   void SaveProgress();
 
@@ -211,7 +217,9 @@ class ImportRun {
   Importer importer_;
   uint64_t puts_ = 0;
   uint64_t siblings_dropped_ = 0;
-  Checkpoint put_mark_;                                // of the records that were put
+  uint64_t expired_ = 0;
+  uint64_t undated_ = 0;  // they have a ttl, but do not say when it ends
+  Checkpoint put_mark_;   // of the records that were put
   std::deque<std::pair<uint64_t, Checkpoint>> marks_;  // by the number of puts that each needs
   Checkpoint saved_;
   SteadyClock::time_point saved_at_ = began_;
@@ -266,9 +274,10 @@ absl::Status ImportRun::Run(bool resumes) {
   importer_.WaitForAll();
   progress_.Clear();
   const ImportCounts counts = importer_.counts();
-  PrintSummary(context_, counts, SecondsSince(began_), if_absent_);
+  PrintSummary(context_, counts, expired_, SecondsSince(began_), if_absent_);
   std::fflush(stdout);
   PrintNotes(context_, input_);
+  ReportTtls();
   if (put_mark_.records == 0 && input_status.ok() && importer_.failure().ok()) {
     context_.Notify("left-out",
                     "the input has no records; an export that was killed early has none either");
@@ -295,6 +304,17 @@ absl::Status ImportRun::Run(bool resumes) {
              ? error
              : WithNote(error,
                         fmt::format("with --resume it continues after record {}", saved_.records));
+}
+
+void ImportRun::ReportTtls() {
+  if (expired_ > 0) {
+    context_.Notify("left-out", fmt::format("{} left out as expired; --freeze-ttls imports all",
+                                            Counted(expired_, "record")));
+  }
+  if (undated_ > 0) {
+    context_.Remark(fmt::format("The ttls of {} count from now, since the input has no expires_at.",
+                                Counted(undated_, "record")));
+  }
 }
 
 absl::Status ImportRun::SkipTo(const Checkpoint& mark) {
@@ -339,10 +359,15 @@ absl::Status ImportRun::PutAll() {
     if (!target_.keeps_siblings) {
       siblings_dropped_ += std::exchange((*record)->siblings, {}).size();
     }
-    if (!importer_.Put(**std::move(record), input_.line())) {
+    const bool counts_ttl = target_.link != nullptr && (*record)->ttl > client::kNeverExpires;
+    undated_ += counts_ttl && !(*record)->expires_at ? 1 : 0;
+    if (counts_ttl && !CountTtlFrom(target_.link->WallNow(), &**record)) {
+      ++expired_;
+    } else if (importer_.Put(**std::move(record), input_.line())) {
+      ++puts_;
+    } else {
       return absl::OkStatus();
     }
-    ++puts_;
     put_mark_ = with_it;
     if (put_mark_.records % kRecordsBetweenMarks == 0) {
       Poll();
@@ -389,11 +414,15 @@ absl::Status RunImport(Context& context, const ImportFlags& flags) {
   ASSIGN_OR_RETURN(client::Client* const client, context.Connect(Use::kOwnWaits));
   // Without the keyspace's policy, the import would drop siblings and ignore --resume.
   const auto state = client->GetClusterState(context.admin_options());
-  if (!state.ok()) {
-    PrintSummary(context, {}, 0, flags.if_absent);
-    return context.Check(state);
+  ClusterLink link = LinkOf(context);
+  if (const absl::Status status =
+          state.ok() ? LearnClusterTime(context, &link) : context.Check(state);
+      !status.ok()) {
+    PrintSummary(context, {}, /*expired=*/0, /*seconds=*/0, flags.if_absent);
+    return status;
   }
   ImportTarget target = TargetOf(state.state, flags);
+  target.link = flags.freezes_ttls ? nullptr : &link;
   // Once more, to name the record.
   if (*largest > target.value_bytes_max) {
     largest = CheckFile(context, flags.file, form, target.value_bytes_max);
@@ -440,6 +469,10 @@ void AddImportCommand(Command& root) {
   AddFormatFlags(command, flags);
   command.Flag("--prefix TEXT", &flags.prefix, "prepend this to every key").NoEnvironment();
   command.Flag("--if-absent", &flags.if_absent, "do not overwrite existing keys").NoEnvironment();
+  command
+      .Flag("--freeze-ttls", &flags.freezes_ttls,
+            "give records the time that they had left, even if it has passed since")
+      .NoEnvironment();
   command.Flag("--resume", &flags.resume, "continue an interrupted import of this file");
   command.examples = {
       {"kvctl import orders orders.jsonl", "check the whole file, then write it"},

@@ -93,6 +93,28 @@ TEST(RecordTest, CarriesTheTimeLeft) {
   }
 }
 
+TEST(RecordTest, KeepsOnlyTheTimeThatIsStillLeft) {
+  const absl::Time end = absl::FromUnixMillis(1'772'373'900'250);
+  const Record exported{
+      .key = "k", .value = "v", .ttl = std::chrono::seconds(9), .expires_at = end};
+  EXPECT_EQ(RecordLine(exported),
+            R"({"key":"k","value":"v","ttl_ms":9000,"expires_at":"2026-03-01T14:05:00.250Z"})");
+  for (const std::string& text :
+       {RecordLine(exported), std::string(kRecordCsvHead) + RecordCsvLine(exported)}) {
+    Record record = ParseRecord(text).value();
+    EXPECT_TRUE(CountTtlFrom(end - absl::Hours(1), &record));
+    EXPECT_EQ(record.ttl, std::chrono::seconds(9)) << "a clock that is behind lengthens nothing";
+    EXPECT_TRUE(CountTtlFrom(end - absl::Microseconds(1), &record));
+    EXPECT_EQ(record.ttl, std::chrono::milliseconds(1)) << "0 would be for ever";
+    EXPECT_FALSE(CountTtlFrom(end, &record));
+  }
+  Record permanent{.key = "k", .value = "v", .ttl = client::kNeverExpires, .expires_at = end};
+  EXPECT_TRUE(CountTtlFrom(end, &permanent));
+  EXPECT_EQ(permanent.ttl, client::kNeverExpires);
+  EXPECT_FALSE(ParseRecord(R"({"key":"k","value":"v","ttl_ms":1,"expires_at":5})").ok());
+  EXPECT_EQ(Imported("key,value,expires_at\nk,v,soon\n"), "k=v|") << "it is no export";
+}
+
 TEST(RecordTest, SaysWhatIsWrongWithALine) {
   const std::pair<const char*, const char*> table[] = {
       {"[1]", "not a JSON object"},

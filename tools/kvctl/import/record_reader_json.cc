@@ -110,7 +110,7 @@ absl::Status TakeRareMembers(const JsonMembers& members, Record* record) {
 bool IsMemberOfRecord(std::string_view name) {
   return name == "key" || name == "value" || name == "key_b64" || name == "value_b64" ||
          name == "version" || name == "siblings" || name == "ttl" || name == "ttl_ms" ||
-         name == "flags" || name == kFailedExportField;
+         name == "expires_at" || name == "flags" || name == kFailedExportField;
 }
 
 class JsonReader final : public RecordReader {
@@ -265,6 +265,9 @@ class JsonReader final : public RecordReader {
     absl::Status status = TakeBytesOfMembers(members_, "key", &record->key);
     status.Update(TakeBytesOfMembers(members_, "value", &record->value));
     status.Update(TakeRareMembers(members_, record));
+    if (const JsonPiece* const expires_at = MemberNamed(members_, "expires_at")) {
+      status.Update(TakeExpiry(expires_at->text, record));
+    }
     return status;
   }
 

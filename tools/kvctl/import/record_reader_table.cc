@@ -255,6 +255,8 @@ class TableReader final : public RecordReader {
     if (has_our_key && value_ == our_value && value_ != kNoColumn) {
       ttl_ = std::min(ColumnNamed(head_, "ttl_ms"), ColumnNamed(head_, "ttl"));
       escaped_ = ColumnNamed(head_, "escaped");
+      // In a table that is no export, a column of this name is the user's own.
+      expires_at_ = escaped_ == kNoColumn ? kNoColumn : ColumnNamed(head_, "expires_at");
     }
     if (key_ >= width_ || (value_ >= width_ && (!typed.empty() || head_.empty()))) {
       return absl::InvalidArgumentError(fmt::format(
@@ -274,7 +276,8 @@ class TableReader final : public RecordReader {
     std::vector<std::string> others;
     for (size_t i = 0; i < width_; ++i) {
       const std::string name = head_.empty() ? fmt::to_string(i + 1) : head_[i];
-      if (value_ != kNoColumn && i != key_ && i != value_ && i != ttl_ && i != escaped_) {
+      if (value_ != kNoColumn && i != key_ && i != value_ && i != ttl_ && i != escaped_ &&
+          i != expires_at_) {
         others.push_back(name);
       } else if (std::count(head_.begin(), head_.end(), name) > 1 &&
                  ColumnNumbered(form_.value_column) == kNoColumn) {
@@ -366,6 +369,9 @@ class TableReader final : public RecordReader {
       record->ttl = ttl.value_or(Ttl());
       status.Update(ttl.status());
     }
+    if (expires_at_ != kNoColumn && !cells[expires_at_].empty()) {
+      status.Update(TakeExpiry(cells[expires_at_], record));
+    }
     return status;
   }
 
@@ -409,6 +415,7 @@ class TableReader final : public RecordReader {
   size_t value_ = kNoColumn;  // none: the whole row
   size_t ttl_ = kNoColumn;
   size_t escaped_ = kNoColumn;
+  size_t expires_at_ = kNoColumn;
 };
 
 }  // namespace

@@ -11,6 +11,36 @@
 #include "tools/kvctl/output/table.h"
 
 namespace quorate::kvctl {
+namespace {
+
+std::string ExpiresAtText(absl::Time time) {
+  return absl::FormatTime("%Y-%m-%dT%H:%M:%E3SZ", time, absl::UTCTimeZone());
+}
+
+}  // namespace
+
+absl::Status TakeExpiry(const std::string& text, Record* record) {
+  absl::Time time;
+  if (!absl::ParseTime(absl::RFC3339_full, text, &time, nullptr)) {
+    return absl::InvalidArgumentError(
+        R"("expires_at" is not a time such as 2026-03-01T14:05:00.000Z)");
+  }
+  record->expires_at = time;
+  return absl::OkStatus();
+}
+
+bool CountTtlFrom(absl::Time now, Record* record) {
+  // A program that has removed the ttl or set it to 0 may not know of the other field.
+  if (!record->expires_at || record->ttl <= client::kNeverExpires) {
+    return true;
+  }
+  const absl::Duration left = std::min(*record->expires_at - now, absl::FromChrono(*record->ttl));
+  if (left <= absl::ZeroDuration()) {
+    return false;
+  }
+  record->ttl = absl::ToChronoMilliseconds(absl::Ceil(left, absl::Milliseconds(1)));
+  return true;
+}
 
 void SetBytes(Json& json, const std::string& name, std::string_view bytes, bool base64) {
   if (!base64 && IsUtf8(bytes)) {
@@ -31,6 +61,9 @@ std::string RecordLine(const Record& record) {
     // The time left is an estimate, which may be longer than any that can be written.
     json["ttl_ms"] = std::min(*record.ttl, client::kTtlMax).count();
   }
+  if (record.expires_at) {
+    json["expires_at"] = ExpiresAtText(*record.expires_at);
+  }
   return json.dump();
 }
 
@@ -38,7 +71,7 @@ std::string RecordCsvLine(const Record& record) {
   const auto is_text = [](const std::string& bytes) {
     return IsUtf8(bytes) && !bytes.contains('\0');
   };
-  // This guards more than IsFormula does; the last column lets import undo it.
+  // This guards more than IsFormula does; the column "escaped" lets import undo it.
   const auto is_formula = [](std::string_view text) {
     const bool is_number = text.starts_with('-') && ParsePlainNumber(text.substr(1));
     return !is_number && BeginsAsFormula(text);
@@ -60,6 +93,7 @@ std::string RecordCsvLine(const Record& record) {
   }
   row.push_back(record.ttl ? fmt::to_string(std::min(*record.ttl, client::kTtlMax).count()) : "");
   row.emplace_back(base64 ? "base64" : guarded ? "apostrophe" : "");
+  row.push_back(record.expires_at ? ExpiresAtText(*record.expires_at) : "");
   return CsvLine(row);
 }
 
