@@ -77,8 +77,8 @@ export class Cluster {
   readonly #clientId = randomBytes(16);
   #name: string | undefined;
   #seeksRefuge = false;
-  /** The last one that was not ready, so that the next search asks another. */
-  #failedRefuge: Node | undefined;
+  /** Searches skip these until all nodes have had their turn. */
+  readonly #noRefuges = new Set<Node>();
   #epoch = 0;
   #refreshAt = now() + REFRESH_MS;
   #sequence = 0;
@@ -151,9 +151,13 @@ export class Cluster {
   async seekRefuge(tried: Set<Node>, reason: string): Promise<void> {
     if (this.#seeksRefuge || this.isClosed) return;
     this.#seeksRefuge = true;
-    const [from, to] = [this.current, this.after(this.#failedRefuge ?? this.current, "", new Set(tried), true)];
-    const hasMoved = to !== from && (await this.#moveIfReady(from.address, to.address, reason));
-    [this.#seeksRefuge, this.#failedRefuge] = [false, hasMoved ? undefined : to];
+    const [from, skipped] = [this.current, this.#noRefuges];
+    // A far node may have failed only because the call's time ran out there.
+    if (skipped.size === 0) for (const each of tried) if (!this.leavesRegion(each)) skipped.add(each);
+    const to = this.after(from, "", skipped.add(from), true);
+    if (to !== from && (await this.#moveIfReady(from.address, to.address, reason))) skipped.clear();
+    else skipped.add(to);
+    this.#seeksRefuge = false;
   }
 
   /**

@@ -88,13 +88,18 @@ async function pretendRegions(context, first, unready = NONE) {
   const client = connect(nodes[ZONES.indexOf(first)].address, { region: "eu", timeoutMs: PATIENCE_MS });
   const zoneOf = (node) => nodes.find((each) => each.address === node.address)?.zone;
   const [world, { call }] = [{ client, zoneOf, down: NONE, unready, checked: new Set() }, Node.prototype];
-  Node.prototype.call = async function (...given) {
+  let state;
+  // On a busy machine, no node may seem silent. So only the first lookup waits for the real one, and nothing times out.
+  Node.prototype.call = async function (method, request, _, caller) {
     if (world.down.test(zoneOf(this))) throw new Failure(Code.UNAVAILABLE, "it is down");
-    if (given[0].path.endsWith("Health/Check") && world.unready.test(zoneOf(this))) {
+    if (method.path.endsWith("Health/Check") && world.unready.test(zoneOf(this))) {
       world.checked.add(zoneOf(this));
-      return given[0].decode(Buffer.from([8, 2])); // NOT_SERVING
+      return method.decode(Buffer.from([8, 2])); // NOT_SERVING
     }
-    return Object.assign(await call.apply(this, given), zoneOf(this) && { nodes });
+    const send = () => call.call(this, method, request, PATIENCE_MS, caller);
+    if (!zoneOf(this) || !request.keyspaces) return send();
+    state ??= Object.assign(await send(), { nodes });
+    return state;
   };
   context.after(() => delete Node.prototype.call && client.close());
   await client.ping();
@@ -145,20 +150,21 @@ test("calls of one attempt each leave a silent region", async (context) => {
 for (const isWatch of [true, false]) {
   test(`two nodes that stall send ${isWatch ? "a watch" : "the next call"} to another region`, async (context) => {
     const { cluster, zoneOf } = await pretendRegions(context, "eu/0");
+    const searches = context.mock.method(cluster, "seekRefuge").mock;
     const [call, zones] = [new Call(cluster, 3_600_000, {}), []];
     call.deadline = isWatch ? Infinity : call.deadline - 1_800_000;
     const stall = Failure.refusal(Code.UNAVAILABLE, "TOO_STALE", "it stalls");
-    const note = () => zones.push(`${zoneOf(call.node)} of ${zoneOf(cluster.current)}`);
-    await call.run(async () => note() < 3 && Promise.reject(stall));
-    assert.match(zones[1], /^eu.. of eu/);
-    assert.match(zones[2], /^(us|ap).. of eu/);
-    if (!isWatch) await until(() => /us|ap/.test(zoneOf(cluster.current)));
+    await call.run(async () => zones.push(zoneOf(call.node)) < 3 && Promise.reject(stall));
+    assert.match(zones.join(), /^eu..,eu..,(us|ap)/);
+    await Promise.all(searches.calls.map((each) => each.result));
+    assert.match(zoneOf(cluster.current), isWatch ? /eu/ : /us|ap/);
   });
 }
 
 test("calls that fail in a cut-off region take the client only to a node that is ready", async (context) => {
-  const world = Object.assign(await pretendRegions(context, "eu/0"), { down: /us|ap/ });
+  const world = Object.assign(await pretendRegions(context, "eu/0", /eu/), { down: /us|ap/ });
   const { cluster, zoneOf } = world;
+  const searches = context.mock.method(cluster, "seekRefuge").mock;
   const fail = async (writes) => {
     const call = Object.assign(new Call(cluster, 3_600_000, { writes }), { isRepeatable: !writes });
     call.deadline -= 1_800_000;
@@ -169,13 +175,16 @@ test("calls that fail in a cut-off region take the client only to a node that is
       throw stall;
     };
     await assert.rejects(call.run(attempt), { reason: "DEADLINE" });
+    await Promise.all(searches.calls.map((each) => each.result));
   };
   for (const writes of [false, true, true, true, true]) {
     await fail(writes);
     assert.match(zoneOf(cluster.current), /eu/);
   }
   world.down = /us|ap.[01]/;
-  await until(() => fail(false).then(() => zoneOf(cluster.current) === "ap/2"));
+  // Each call runs out of time at that node, which must not rule it out.
+  for (let count = 0; count < 2 * ZONES.length && zoneOf(cluster.current) !== "ap/2"; count++) await fail(false);
+  assert.equal(zoneOf(cluster.current), "ap/2");
 });
 
 testKeys("an unknown region is only logged", async ({ name }) => {

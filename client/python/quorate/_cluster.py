@@ -132,7 +132,7 @@ class Cluster:
         self.left: set[Node] = set()  # those that failed as `current` since a call last succeeded
         self._nearest = Nearest(self._region)
         self._seeks_refuge = False
-        self._failed_refuge: Node | None = None  # the last one that was not ready, so that the next search asks another
+        self._no_refuges: set[Node] = set()  # searches skip these until all nodes have had their turn
         self.attempt_seconds = 0.0  # the longest of the recent attempts with a short timeout
         self.retry_budget = RetryBudget()
         self.keyspaces: dict[str, KeyspaceInfo] = {}
@@ -179,17 +179,21 @@ class Cluster:
     def seek_refuge(self, tried: set[Node], reason: str) -> None:
         """Moves to a far node, but only once that is known to be ready. `current` still answers, and may serve other
         calls, which must not wait at a node behind a cut."""
-        owner, origin = self._owner, self.current
-        to = self.after(self._failed_refuge or origin, "", set(tried), goes_far=True)
+        owner, origin, skipped = self._owner, self.current, self._no_refuges
+        # A far node may have failed only because the call's time ran out there.
+        stalled = {each for each in tried if not self.leaves_region(each)}
 
         async def move() -> None:
             try:
-                self._failed_refuge = None if await self._move(owner, origin.address, to.address, reason) else to
+                skipped.update([origin] if skipped else [origin, *stalled])
+                skipped.add(to := self.after(origin, "", skipped, goes_far=True))
+                if to is not origin and await self._move(owner, origin.address, to.address, reason):
+                    skipped.clear()
             finally:
                 self._seeks_refuge = False
 
         with self._mutex:
-            if self._seeks_refuge or to is origin:
+            if self._seeks_refuge:
                 return
             self._seeks_refuge = True
         self.runtime.spawn(move())

@@ -90,12 +90,12 @@ class ClientTest(KeyspaceTest):
         self.down, self.unready, self.reads, self.checked = (), (), [], set()
         call, connect = Connection.call, Connection._open
 
-        async def pretend(connection, name, *rest):
+        async def pretend(connection, name, request, _):
             if connection.address.startswith(self.down):
                 raise Failure(UNAVAILABLE, "it is down", sent=False)
             if name == "KeyValue.Get":
                 self.reads.append(connection.address)
-            answer = await call(connection, name, *rest)
+            answer = await call(connection, name, request, PATIENCE_S)  # on a busy machine, none may time out
             if name == "Admin.GetClusterState" and connection.address != NODE:
                 del answer.nodes[:]
                 for zone in ZONES:
@@ -110,6 +110,7 @@ class ClientTest(KeyspaceTest):
             _open=lambda it: connect(Connection(it.runtime, NODE, it.credentials))))
         self.enterContext(unittest.mock.patch.multiple("quorate._nearest", _PAUSE_SECONDS_MIN=0.01,
                                                        _PAUSE_SECONDS_MAX=0.1))
+        self.enterContext(unittest.mock.patch("quorate._cluster._PROBE_TIMEOUT_SECONDS", PATIENCE_S))
 
     def test_a_client_fails_over_in_its_region_and_returns(self):
         self.pretend_regions()
@@ -173,8 +174,9 @@ class ClientTest(KeyspaceTest):
                 wait_until(lambda: call.cluster.current.address.startswith("eu") == is_watch)
 
     def test_calls_that_fail_in_a_cut_off_region_take_the_client_only_to_a_node_that_is_ready(self):
-        def used_after_failure(stays_unknown):
+        def used_after_failure(stays_unknown, *tried):
             call = Call(client._inner._cluster, 3600)
+            call._tried.update(call.cluster._nodes[each] for each in tried)
             call.deadline -= 3600
             for _ in range(1 if stays_unknown else 2):
                 call._leave_node(Failure(DEADLINE_EXCEEDED, "it has no majority", reason="DEADLINE"), stays_unknown)
@@ -182,13 +184,14 @@ class ClientTest(KeyspaceTest):
 
         self.pretend_regions()
         self.enterContext(unittest.mock.patch.object(Nearest, "is_due", return_value=False))
-        self.down = ("us", "ap")
+        self.down, self.unready = ("us", "ap"), "eu"
         with quorate.connect("eu/0:1", region="eu", timeout=PATIENCE_S) as client:
             client.ping()
             for stays_unknown in (False, True, True, True, True):
                 self.assertRegex(used_after_failure(stays_unknown), "eu")
             self.down = ("us", "ap/0", "ap/1")
-            wait_until(lambda: used_after_failure(False) == "ap/2:1")
+            # Each call has run out of time at that node, which must not rule it out.
+            wait_until(lambda: used_after_failure(False, "ap/2:1") == "ap/2:1")
 
     def test_an_unknown_region_is_only_logged(self):
         with self.assertLogs("quorate", "WARNING"), quorate.connect(NODE, region="mars", timeout=PATIENCE_S) as client:
