@@ -8,6 +8,7 @@ import pathlib
 import re
 import signal
 import subprocess
+import sys
 import tempfile
 import threading
 
@@ -28,6 +29,14 @@ LINES_AHEAD = 8
 
 def blocks(language, page=PAGE):
     return re.findall(rf"^```{language}\n(.*?)^```$", page, re.MULTILINE | re.DOTALL)
+
+
+def failures_in(log):
+    """The names and messages of the failed tests in a log of TAP or unittest, or else its end, on one line."""
+    failures = re.findall(r"^ *not ok .*?(?=^ *stack:|^ *\.\.\.$)|^(?:FAIL|ERROR): .*?(?=^={70}$|^Ran \d+ )", log,
+                          re.MULTILINE | re.DOTALL)
+    text = re.sub(r"^-{70}$|^Traceback .*|^  File .*(\n    .*)*", "", "\n".join(failures), flags=re.MULTILINE)
+    return " ".join(text.split())[:2000] or " ".join(log.split())[-2000:]
 
 
 class Counting:
@@ -165,10 +174,17 @@ class LibrariesTest(libraries.LibraryTest):
         address = self.nodes.nodes[0].address
         environment = {**libraries.ENVIRONMENT, "QUORATE_NODE": address, "KVCTL": f"{cluster.BIN}/kvctl",
                        "KVCTL_ENDPOINTS": address}
-        # In its package's directory, a program finds the Node.js library by its name.
-        return subprocess.run([*command], input=source and source.replace("127.0.0.1:7400", address), text=True,
-                              cwd=TREE / "client/node", env=environment,
-                              stdout=subprocess.PIPE, timeout=3 * PATIENCE_S, check=True).stdout
+        with tempfile.NamedTemporaryFile() as errors:
+            log = pathlib.Path(errors.name)
+            try:
+                # In its package's directory, a program finds the Node.js library by its name.
+                return subprocess.run([*command], input=source and source.replace("127.0.0.1:7400", address), text=True,
+                                      cwd=TREE / "client/node", env=environment, stdout=subprocess.PIPE, stderr=errors,
+                                      timeout=3 * PATIENCE_S, check=True).stdout
+            except subprocess.SubprocessError as error:
+                raise AssertionError(f"{failures_in(log.read_text('utf-8', 'replace'))} ({error})") from None
+            finally:
+                sys.stderr.write(log.read_text("utf-8", "replace"))
 
     def run_page(self, command, language, page):
         return self.run_program(*command, source="".join(blocks(language, (TREE / page).read_text(encoding="utf-8"))))
