@@ -197,10 +197,10 @@ export class Waiter {
     const { cluster, name } = this.keyspace;
     const call = new Call(cluster, this.#timeoutMs(), { keyspace: name });
     call.needsKeyspace = true;
-    if (cluster.keyspaces.get(name)?.isQuorum) cluster.keyspaces.delete(name); // it may have changed
+    const known = cluster.keyspaces.get(name);
+    if (known?.isQuorum || known?.isCache) cluster.keyspaces.delete(name); // it may have changed
     return call.run(async () => {
       if (call.keyspaceInfo?.isCache) {
-        cluster.keyspaces.delete(name); // it may be replaced before the next try
         const why = `${name} is a cache, which could evict the lock while it is held; use another keyspace`;
         throw new NotDoneError(why, "INVALID_FIELD");
       }

@@ -247,10 +247,10 @@ class Call:
 
 
 async def keyspace_info(cluster: Cluster, name: str, timeout: float, *, fresh: bool = False) -> KeyspaceInfo:
-    """A quorum keyspace is always looked up again, since it may have become a raft keyspace."""
+    """A quorum keyspace or a cache is always looked up again, since it may have become one that can hold locks."""
     call = Call(cluster, timeout, name)
     call.needs_keyspace = True
-    if (known := cluster.keyspaces.get(name)) and (fresh or known.is_quorum):
+    if (known := cluster.keyspaces.get(name)) and (fresh or known.is_quorum or known.is_cache):
         cluster.keyspaces.pop(name, None)
 
     async def attempt(_: dict[str, Any]) -> KeyspaceInfo:

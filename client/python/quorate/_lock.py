@@ -82,7 +82,6 @@ class _Waiter:
         if info.is_quorum:
             raise NotDoneError(f"locks need raft replication, and {name} has quorum", "NEEDS_RAFT")
         if info.is_cache:
-            self._cluster.keyspaces.pop(name, None)  # it may be replaced before the next try
             raise NotDoneError(f"{name} is a cache, which could evict the lock while it is held; use another keyspace",
                                "INVALID_FIELD")
         return info.routes_by_tag
