@@ -61,7 +61,8 @@ bool HintedHandoff::HasNone(uint64_t keyspace_id, uint64_t epoch) const {
 
 bool HintedHandoff::AreCounted() const {
   const auto view = parts_.view->Get();
-  const bool has_unseen = parts_.store->bytes() != 0 && hints() == 0;
+  const bool has_unseen =
+      (parts_.store->bytes() != 0 || parts_.store->HasUnscanned()) && hints() == 0;
   return (last_epoch_ > 0 && !has_unseen) || view == nullptr || !KeepsHints(view->state());
 }
 
@@ -90,6 +91,7 @@ std::vector<NodeId> HintedHandoff::AliveNodes(const ClusterView& view) const {
 // Without hints no pass is due: the last one left none, and nothing was written since.
 bool HintedHandoff::IsDue(const ClusterView& view) const {
   if (last_epoch_ != view.epoch() || AppliedHere() != last_.applied ||
+      parts_.store->HasUnscanned() ||
       parts_.store->bytes() != last_.bytes) {  // the store may have counted a failed write
     return true;
   }
@@ -108,6 +110,7 @@ void HintedHandoff::Tick() {
 Coroutine<> HintedHandoff::RunPass(std::shared_ptr<const ClusterView> view) {
   // These are read before the first page, so that a change during the pass makes another one due.
   pass_ = {.view = view, .applied = AppliedHere(), .alive = AliveNodes(*view)};
+  parts_.store->BeginScan();
   const uint64_t bytes_before = parts_.store->bytes();
   PageQuery query{.begin = "", .end = "", .limit = kHintsInPage, .bytes_max = kHintPageBytes};
   while (true) {

@@ -150,7 +150,7 @@ TEST_F(HintKeeperTest, late_hint_below_floor_refused) {
 
 TEST_F(HintKeeperTest, WhatWouldBeTooMuchIsRefusedAndNotKept) {
   Begin({.bytes_max = 100});
-  EXPECT_EQ(Take(59), absl::StatusCode::kOk);  // and one more byte, once it is stored
+  EXPECT_EQ(Take(60), absl::StatusCode::kOk);
   EXPECT_EQ(Take(41), absl::StatusCode::kResourceExhausted);
   EXPECT_EQ(Take(40), absl::StatusCode::kOk) << "what was refused takes no room";
   EXPECT_EQ(Take(1), absl::StatusCode::kResourceExhausted);
@@ -177,7 +177,7 @@ TEST_F(HintKeeperTest, WhatIsTakenDuringALookCounts) {
   clock_.RunFor(seconds(8));
   EXPECT_EQ(keeper_->hints(), 65u) << "the look has not ended";
   EXPECT_EQ(Take(200), absl::StatusCode::kResourceExhausted);
-  EXPECT_EQ(Take(19), absl::StatusCode::kOk);
+  EXPECT_EQ(Take(20), absl::StatusCode::kOk);
 }
 
 // Method: one owner is down for ten minutes. Oracle: the others get what is kept, once, and are not

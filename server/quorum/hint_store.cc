@@ -49,10 +49,9 @@ void HintStore::Serve(OwnerRequest request, MonotonicTime deadline,
   // would be ignored. The same applies to a probe that waits for the write.
   ServeOwner(parts_.host, parts_.clock, std::move(request), deadline,
              [this, group, epoch, writes, done = std::move(done)](OwnerAnswer answer) mutable {
-               // A scan may have begun after the reservation and missed the hint. This keeps
-               // bytes() above 0 until a later one, so that a backup does not take the store for
-               // empty.
-               bytes_ += writes ? 1 : 0;
+               if (writes) {
+                 newest_hint_ = Progress::kStored;
+               }
                if (!TakesHints(parts_.view->Get().get(), group, epoch)) {
                  answer = RefusedFor(absl::StatusCode::kUnavailable, "it takes no hints any more");
                  answer.set_unknown(true);
@@ -60,6 +59,17 @@ void HintStore::Serve(OwnerRequest request, MonotonicTime deadline,
                done(std::move(answer));
              },
              {.merges = &merges_});
+}
+
+void HintStore::BeginScan() {
+  Progress stored = Progress::kStored;
+  newest_hint_.compare_exchange_strong(stored, Progress::kScanning);
+}
+
+void HintStore::Settle(uint64_t before, uint64_t found) {
+  bytes_.fetch_add(found - before);
+  Progress scanning = Progress::kScanning;
+  newest_hint_.compare_exchange_strong(scanning, Progress::kScanned);
 }
 
 bool HintStore::Reserve(uint64_t bytes) {

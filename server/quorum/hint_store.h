@@ -38,11 +38,18 @@ class HintStore {
 
   // Returns the bytes found by the last scan, plus those accepted since it began.
   [[nodiscard]] uint64_t bytes() const { return bytes_.load(); }
+  // Whether a hint was stored after the last complete scan began. bytes() does not tell: a scan
+  // that begins between a hint's reservation and its write gives the reservation back.
+  [[nodiscard]] bool HasUnscanned() const { return newest_hint_.load() != Progress::kScanned; }
+  // Call it before a scan reads anything.
+  void BeginScan();
   // Reports that a scan, which began when bytes() was `before`, found `found` bytes. It may have
   // missed hints accepted meanwhile, so those stay counted until the next scan.
-  void Settle(uint64_t before, uint64_t found) { bytes_.fetch_add(found - before); }
+  void Settle(uint64_t before, uint64_t found);
 
  private:
+  enum class Progress : uint8_t { kStored, kScanning, kScanned };
+
   // Returns false if the limit would be exceeded.
   [[nodiscard]] bool Reserve(uint64_t bytes);
 
@@ -51,6 +58,7 @@ class HintStore {
   RecentMerges merges_;
   Counter& taken_;
   std::atomic<uint64_t> bytes_{0};
+  std::atomic<Progress> newest_hint_{Progress::kScanned};
 };
 
 }  // namespace quorate

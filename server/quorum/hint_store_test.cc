@@ -63,11 +63,24 @@ TEST_F(HintStoreTest, ALookGivesBackWhatIsGoneButNotWhatWasTakenMeanwhile) {
   EXPECT_TRUE(Takes(80));
   EXPECT_FALSE(Takes(30));
   const uint64_t before = store_.bytes();
-  EXPECT_TRUE(Takes(19));  // and one more byte, once it is stored
+  EXPECT_TRUE(Takes(20));
   store_.Settle(before, /*found=*/10);
   EXPECT_EQ(store_.bytes(), 30u);
   EXPECT_FALSE(Takes(71));
   EXPECT_TRUE(Takes(70));
+}
+
+TEST_F(HintStoreTest, AHintIsUnscannedUntilALaterScanHasEnded) {
+  EXPECT_FALSE(store_.HasUnscanned());
+  store_.BeginScan();
+  EXPECT_TRUE(Takes(10));
+  store_.Settle(/*before=*/10, /*found=*/0);  // as if it had begun after the reservation
+  EXPECT_EQ(store_.bytes(), 0u);
+  EXPECT_TRUE(store_.HasUnscanned());
+  store_.BeginScan();
+  EXPECT_TRUE(store_.HasUnscanned());
+  store_.Settle(/*before=*/0, /*found=*/10);
+  EXPECT_FALSE(store_.HasUnscanned());
 }
 
 }  // namespace
