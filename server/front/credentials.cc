@@ -7,7 +7,6 @@
 #include "common/tls/token.h"
 #include "internal/v1/caller.pb.h"
 #include "proto/regions.h"
-#include "server/cluster/state/authorize.h"
 
 namespace quorate {
 
@@ -18,9 +17,7 @@ std::shared_ptr<const internal::v1::Caller> CallerOf(Credentials credentials) {
   caller->set_address(std::move(credentials.address));
   caller->set_plaintext(!credentials.has_tls);
   caller->set_certificate_name(credentials.certificate_name.substr(0, kNameBytesMax));
-  if (credentials.is_other_account && credentials.certificate_name.empty()) {
-    caller->set_certificate_name(kOtherAccount);
-  }
+  caller->set_other_account(credentials.is_other_account && credentials.certificate_name.empty());
   // A malformed name is kept as one, so that a `local` quorum refuses it.
   caller->set_region(std::string(credentials.region.substr(0, kRegionNameBytesMax + 1)));
   caller->set_has_token(credentials.authorization.has_value());

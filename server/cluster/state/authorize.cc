@@ -38,7 +38,7 @@ absl::StatusOr<std::string_view> NameByToken(const kv::v1::Access& access,
 absl::StatusOr<std::string_view> NameOfCaller(const kv::v1::Access& access,
                                               const internal::v1::Caller& caller) {
   const std::string& name = caller.certificate_name();
-  if (name == kOtherAccount && !caller.has_token() && !access.names_required()) {
+  if (caller.other_account() && !caller.has_token() && !access.names_required()) {
     return NoName(
         "without a token or certificate, this node serves only its own account and root: admit "
         "yours with `kvd --allow-account NAME`");
@@ -49,7 +49,7 @@ absl::StatusOr<std::string_view> NameOfCaller(const kv::v1::Access& access,
   if (caller.has_token()) {
     return NameByToken(access, caller);
   }
-  if (name.empty() || name == kOtherAccount) {
+  if (name.empty()) {
     return NoName("authentication required: present a client certificate or a token");
   }
   if (name == kAdminName || FindUser(access, name) != nullptr) {
@@ -86,6 +86,13 @@ absl::Status Authorize(const kv::v1::Access& access, const internal::v1::Caller&
       fmt::format("{0} lacks {1} on {2}; an administrator gives it with `kvctl grant "
                   "{0} {1} {2}`",
                   *name, kRights.at(static_cast<size_t>(need.right)), is_name ? keyspace : "'*'"));
+}
+
+absl::Status AuthorizeIfChecked(const kv::v1::Access& access, const internal::v1::Caller& caller,
+                                const Need& need, bool requires_auth) {
+  return access.names_required() || requires_auth || need.always || IsAlwaysChecked(caller)
+             ? Authorize(access, caller, need)
+             : absl::OkStatus();
 }
 
 }  // namespace quorate

@@ -11,10 +11,6 @@
 
 namespace quorate {
 
-// Takes the place of a certificate's name for a caller that has none, and whose account on this
-// machine is not admitted (common/local_accounts.h). Only a token gets it served.
-inline constexpr char kOtherAccount[] = "(another account)";
-
 // The permission that a call requires.
 struct Need {
   // If unspecified, any authenticated user is allowed.
@@ -26,10 +22,11 @@ struct Need {
 };
 
 // Returns true if the caller is authorized even while authentication is off, because it presents a
-// certificate or one of Quorate's tokens, or is kOtherAccount. Other passwords do not count: a
-// Redis client must send one to name its keyspace, and an HTTP proxy may pass on its own.
+// certificate or one of Quorate's tokens, or its account is not admitted. Other passwords do not
+// count: a Redis client must send one to name its keyspace, and an HTTP proxy may pass on its own.
 [[nodiscard]] inline bool IsAlwaysChecked(const internal::v1::Caller& caller) {
-  return !caller.certificate_name().empty() || !caller.token_user().empty();
+  return !caller.certificate_name().empty() || !caller.token_user().empty() ||
+         caller.other_account();
 }
 
 // Returns the authenticated user or kAdminName, valid as long as `caller`, or else a NO_NAME error.
@@ -41,6 +38,11 @@ struct Need {
 // missing grant. The outcome of both is "not done".
 [[nodiscard]] absl::Status Authorize(const kv::v1::Access& access,
                                      const internal::v1::Caller& caller, const Need& need);
+// The same for a client that is checked at all; any other is allowed. `requires_auth` says that
+// this node checks every client, also while authentication is off.
+[[nodiscard]] absl::Status AuthorizeIfChecked(const kv::v1::Access& access,
+                                              const internal::v1::Caller& caller, const Need& need,
+                                              bool requires_auth);
 
 }  // namespace quorate
 

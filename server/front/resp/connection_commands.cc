@@ -29,9 +29,12 @@ absl::Status LogIn(const SessionCall& call, std::string_view user, std::string_v
   const std::string header = fmt::format("Bearer {}", password);
   Credentials credentials{.address = before.address(),
                           .has_tls = !before.plaintext(),
-                          .certificate_name = before.certificate_name()};
-  // A client with a certificate must still send some password to name a keyspace.
-  if (before.certificate_name().empty() || password.starts_with("quorate.")) {
+                          .certificate_name = before.certificate_name(),
+                          .is_other_account = before.other_account()};
+  // A client with a certificate must still send some password to name a keyspace. One of another
+  // account is told of --allow-account, not that its password is no token.
+  if ((before.certificate_name().empty() && !before.other_account()) ||
+      password.starts_with("quorate.")) {
     credentials.authorization = header;
   }
   auto caller = CallerOf(std::move(credentials));

@@ -60,9 +60,8 @@ Port::~Port() = default;
 
 bool Port::Allows(const ClusterView* view, const ClientState& client, kv::v1::Right right) const {
   const auto& access = view == nullptr ? kv::v1::Access::default_instance() : view->access();
-  return (!options_.requires_auth && !access.names_required() &&
-          !IsAlwaysChecked(*client.caller)) ||
-         Authorize(access, *client.caller, {.right = right, .keyspace = client.keyspace}).ok();
+  const Need need{.right = right, .keyspace = client.keyspace};
+  return AuthorizeIfChecked(access, *client.caller, need, options_.requires_auth).ok();
 }
 
 kv::v1::RequestId Port::NewRequestId() {

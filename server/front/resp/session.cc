@@ -10,6 +10,7 @@
 #include "proto/error_detail.h"
 #include "proto/keyspace_settings.h"
 #include "server/cluster/state/access.h"
+#include "server/cluster/state/authorize.h"
 #include "server/front/resp/error_replies.h"
 #include "server/front/resp/message_hub.h"
 #include "server/front/resp/native_call.h"
@@ -268,7 +269,7 @@ bool Session::Take(Command& command) {
   if (!authenticated_ && !spec.Has(CommandSpec::kBeforeAuth)) {
     // This writes the audit log.
     const absl::Status why = port_->options().service->Authenticate(client_.caller, "Execute");
-    const bool tried = client_.caller->has_token() || !client_.caller->certificate_name().empty();
+    const bool tried = client_.caller->has_token() || IsAlwaysChecked(*client_.caller);
     Reject(tried && !why.ok() ? NotDoneError(why, "") : "NOAUTH Authentication required.",
            spec.name);
   } else if (const std::string reply = subscriber_.Intercept(spec, arguments); !reply.empty()) {

@@ -45,10 +45,7 @@ bool Guard::IsIdle() const {
 
 absl::Status Guard::CheckAccess(const ClusterView* view, const internal::v1::Caller& caller,
                                 const Need& need) const {
-  const kv::v1::Access& access = AccessIn(view);
-  return access.names_required() || parts_.requires_auth || need.always || IsAlwaysChecked(caller)
-             ? Authorize(access, caller, need)
-             : absl::OkStatus();
+  return AuthorizeIfChecked(AccessIn(view), caller, need, parts_.requires_auth);
 }
 
 bool Guard::NeedsName(const CallState& state) const {

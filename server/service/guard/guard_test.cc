@@ -154,6 +154,16 @@ TEST_F(GuardTest, WhileNamesAreWaivedRefusalsAreOnlyToldButUsersAreGuarded) {
   EXPECT_EQ(Ask("admin", change), kServed);
 }
 
+TEST_F(GuardTest, AnotherAccountIsRefusedByTheNodeThatItReaches) {
+  Waive();
+  const auto caller = std::make_shared<internal::v1::Caller>();
+  caller->set_other_account(true);
+  const auto request = Of<kv::v1::GetRequest>();
+  Guard::CallState state(caller, CallOrigin::kClient, Describe(request));
+  EXPECT_THAT(std::string(guard_->Enter(&state, &request).message()), HasSubstr("--allow-account"));
+  EXPECT_EQ(ReasonOf(guard_->CheckAccess(nullptr, *caller, Need())), kv::v1::REASON_NO_NAME);
+}
+
 TEST_F(GuardTest, AClosedNodeAsksItsClientsForNamesFromItsFirstMoment) {
   parts_.requires_auth = true;
   guard_.emplace(parts_);
