@@ -35,6 +35,9 @@ absl::StatusOr<ParsedAddress> ParseAddress(std::string_view text);
 // Splits at commas, semicolons and white space.
 [[nodiscard]] std::vector<std::string> SplitList(std::string_view text);
 
+// Returns "127.0.0.1:5000" or "::1:5000" for a connected socket, or nothing if it was reset.
+[[nodiscard]] std::string AddressOfOtherEnd(int descriptor);
+
 // Returns the environment variable that may send gRPC through a proxy; empty if none is set.
 [[nodiscard]] std::string ProxyVariable();
 

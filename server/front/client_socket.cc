@@ -1,7 +1,6 @@
 #include "server/front/client_socket.h"
 
 #include <fmt/format.h>
-#include <netdb.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <sys/socket.h>
@@ -9,6 +8,7 @@
 
 #include <cerrno>
 
+#include "common/address.h"
 #include "common/local_accounts.h"
 #include "server/front/credentials.h"
 #include "server/runtime/tls/node_tls.h"
@@ -18,18 +18,8 @@ namespace {
 
 // Returns "protocol:host:port".
 std::string PeerName(const char* protocol, int descriptor) {
-  sockaddr_storage storage{};
-  auto* const address = reinterpret_cast<sockaddr*>(&storage);
-  socklen_t size = sizeof(storage);
-  char host[NI_MAXHOST];
-  char port[NI_MAXSERV];
-  if (getpeername(descriptor, address, &size) != 0 ||
-      getnameinfo(address, size, host, sizeof(host), port, sizeof(port),
-                  NI_NUMERICHOST | NI_NUMERICSERV) != 0) {
-    return protocol;
-  }
-  return fmt::format("{}:{}:{}", protocol, static_cast<const char*>(host),
-                     static_cast<const char*>(port));
+  const std::string address = AddressOfOtherEnd(descriptor);
+  return address.empty() ? std::string(protocol) : fmt::format("{}:{}", protocol, address);
 }
 
 }  // namespace

@@ -2,16 +2,14 @@
 
 #include <grpc/grpc_security.h>
 #include <grpcpp/security/server_credentials.h>
-#include <netdb.h>
-#include <sys/socket.h>
 #include <unistd.h>
 
 #include <bit>
 
+#include "common/address.h"
 #include "common/local_accounts.h"
 #include "common/status_macros.h"
 #include "common/tls/grpc_exit.h"
-#include "fmt/format.h"
 #include "server/runtime/log.h"
 #include "server/runtime/tls/node_tls.h"
 
@@ -63,21 +61,6 @@ class FreshCredentials final : public grpc::ServerCredentials {
   const bool needs_certificate_;
   std::shared_ptr<const NodeKeys> given_;
 };
-
-// Returns "127.0.0.1:5000" or "::1:5000", or nothing if the connection was reset.
-std::string AddressOfOtherEnd(int descriptor) {
-  sockaddr_storage storage{};
-  auto* const address = reinterpret_cast<sockaddr*>(&storage);
-  socklen_t size = sizeof(storage);
-  char host[NI_MAXHOST];
-  char port[NI_MAXSERV];
-  if (getpeername(descriptor, address, &size) != 0 ||
-      getnameinfo(address, size, host, sizeof(host), port, sizeof(port),
-                  NI_NUMERICHOST | NI_NUMERICSERV) != 0) {
-    return "";
-  }
-  return fmt::format("{}:{}", static_cast<const char*>(host), static_cast<const char*>(port));
-}
 
 // Converts gRPC's "ipv4:127.0.0.1:5000" or "ipv6:%5B::1%5D:5000" to that form.
 std::string AddressInPeerUri(std::string_view peer) {
