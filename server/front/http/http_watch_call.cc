@@ -90,7 +90,7 @@ HttpPiece HttpWatchCall::NextPiece() {
       return {.bytes = HttpWatchErrorEvent(next), .then = HttpPiece::Then::kAborted};
     }
   }
-  HttpPiece piece{.bytes = events_sent_ == 0 ? HttpWatchOpeningEvent(message_) : "",
+  HttpPiece piece{.bytes = events_sent_ == 0 ? HttpWatchOpeningEvent(message_, &is_ready_) : "",
                   .then = HttpPiece::Then::kMore};
   while (events_sent_ < HttpWatchEventCount(message_) && piece.bytes.size() < kWatchPieceBytes) {
     AppendHttpWatchEvent(message_, events_sent_++, request_.keys_only(), &piece.bytes);

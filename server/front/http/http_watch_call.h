@@ -46,7 +46,8 @@ class HttpWatchCall {
   const kv::v1::WatchRequest request_;
   bool has_thread_ = false;
   kv::v1::WatchResponse message_;
-  int events_sent_ = 0;  // of message_
+  int events_sent_ = 0;    // of message_
+  bool is_ready_ = false;  // see HttpWatchOpeningEvent
 
   Mutex mutex_;
   CondVar has_come_;

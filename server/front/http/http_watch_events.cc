@@ -68,14 +68,17 @@ absl::Status CheckHttpWatchToken(const kv::v1::WatchResponse& message) {
                   bytes, kWatchTokenBytesMax));
 }
 
-std::string HttpWatchOpeningEvent(const kv::v1::WatchResponse& message) {
-  if (HttpWatchEventCount(message) == 1) {
+std::string HttpWatchOpeningEvent(const kv::v1::WatchResponse& message, bool* is_ready) {
+  const auto has = [&message](kv::v1::WatchEventKind kind) {
+    return std::ranges::contains(message.events(), kind, &kv::v1::WatchEvent::kind);
+  };
+  if (*is_ready && !has(kv::v1::WATCH_EVENT_KIND_RESET)) {
     return "";
   }
   const auto token = DecodeWatchToken(message.resume_token());
-  if (!token.ok() ||
-      (token->ready && !std::ranges::contains(message.events(), kv::v1::WATCH_EVENT_KIND_READY,
-                                              &kv::v1::WatchEvent::kind))) {
+  *is_ready = token.ok() && token->ready;
+  if (!token.ok() || HttpWatchEventCount(message) == 1 ||
+      (*is_ready && !has(kv::v1::WATCH_EVENT_KIND_READY))) {
     return "";
   }
   // No keyspace has the id 0, so every node takes this for the token of a dropped one.

@@ -20,7 +20,11 @@ namespace quorate {
 // Returns the event that goes before those of `message`, or nothing. The current state is read
 // afresh on resume, so a client that has acted on a part of such a message could keep a key that
 // has since been deleted. This event's id makes that client's next watch begin with a reset.
-[[nodiscard]] std::string HttpWatchOpeningEvent(const kv::v1::WatchResponse& message);
+//
+// Pass it each message of a watch. It remembers in `is_ready`, which is false at first, that the
+// current state has been sent, and then decodes no more tokens until a reset.
+[[nodiscard]] std::string HttpWatchOpeningEvent(const kv::v1::WatchResponse& message,
+                                                bool* is_ready);
 
 // Returns at least 1. A message without events, or with stalled partitions, adds `progress` last.
 [[nodiscard]] int HttpWatchEventCount(const kv::v1::WatchResponse& message);

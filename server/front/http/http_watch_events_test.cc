@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "proto/error_detail.h"
+#include "server/watch/watch_token.h"
 
 namespace quorate {
 namespace {
@@ -47,6 +48,25 @@ data: {"key":"k","version":"31","partition":3}
 id: 54
 
 )");
+}
+
+TEST(HttpWatchEventsTest, OnlyMessagesWithAPartOfTheCurrentStateGetAnOpeningEvent) {
+  constexpr auto kPut = kv::v1::WATCH_EVENT_KIND_PUT;
+  constexpr auto kPresent = kv::v1::WATCH_EVENT_KIND_PRESENT;
+  bool is_ready = false;
+  const auto opens = [&is_ready](std::initializer_list<kv::v1::WatchEventKind> kinds, bool ready) {
+    kv::v1::WatchResponse message = MessageWithKinds(kinds);
+    message.set_resume_token(EncodeWatchToken({.ready = ready}));
+    return !HttpWatchOpeningEvent(message, &is_ready).empty();
+  };
+  EXPECT_FALSE(opens({kPut, kPut}, /*ready=*/true)) << "it was resumed";
+  EXPECT_TRUE(is_ready);
+  EXPECT_FALSE(opens({kv::v1::WATCH_EVENT_KIND_RESET}, /*ready=*/false));
+  EXPECT_TRUE(opens({kPresent, kPresent}, /*ready=*/false));
+  EXPECT_TRUE(opens({kPresent, kv::v1::WATCH_EVENT_KIND_READY}, /*ready=*/true));
+  EXPECT_FALSE(opens({kPut, kPut}, /*ready=*/true));
+  EXPECT_TRUE(opens({kv::v1::WATCH_EVENT_KIND_RESET, kPresent, kv::v1::WATCH_EVENT_KIND_READY},
+                    /*ready=*/true));
 }
 
 TEST(HttpWatchEventsTest, NoKeyOrValueCanEndItsLine) {
