@@ -126,15 +126,12 @@ std::vector<OptionSpec> AddressOptions() {
        AddPeerAddress, true},
       {"allow-account", "NAME", "only kvd's own and root",
        "Also serve this local account, or user id, without a token or certificate. It can then "
-       "read "
-       "and write everything until `kvctl auth enable`. May be repeated.",
+       "read and write everything until `kvctl auth enable`. May be repeated.",
        AddAccount, true},
       {"insecure", "", "",
        "Serve every local account, and other machines, without authentication: until `kvctl auth "
-       "enable`, anyone "
-       "who can connect can read and write everything. Without this flag, addresses beyond "
-       "loopback need "
-       "--tls require, and clients must authenticate.",
+       "enable`, anyone who can connect can read and write everything. Without this flag, "
+       "addresses beyond loopback need --tls require, and clients must authenticate.",
        [](const auto&, auto* options) {
          options->insecure = true;
          return Problem();
