@@ -183,6 +183,10 @@ TEST_F(NativeClientTest, ResultsAreConditionsAndGiveTheirValues) {
   EXPECT_TRUE(!gone && gone.absent());
   EXPECT_EQ(gone.value_or("none"), "none");
   EXPECT_FALSE(Orders().Get("").absent());
+  EXPECT_THROW(EXPECT_EQ(Orders().Get("").value_or("none"), ""), ReadError);
+  BatchOperationResult in_batch;
+  static_cast<Result&>(in_batch) = Orders().Get("");
+  EXPECT_THROW(EXPECT_EQ(in_batch.value_or("none"), ""), ReadError);
   EXPECT_EQ(Orders().Increment("n").value_or(-1), 1);
   EXPECT_EQ(Orders().Increment("").value_or(-1), -1);
 }
@@ -293,7 +297,7 @@ Detached ReadTwice(Keyspace keyspace, std::promise<std::string> end) {
   const GetResult refused_at_once = co_await keyspace.GetFuture("");
   const GetResult first = co_await keyspace.GetFuture("held");
   const GetResult second = co_await keyspace.GetFuture(first.value);
-  end.set_value(refused_at_once.value_or("-") + second.value);
+  end.set_value((refused_at_once ? *refused_at_once : "-") + second.value);
 }
 
 TEST_F(NativeClientTest, ACoroutineAwaitsFutures) {

@@ -6,6 +6,7 @@
 #include "common/text_parsing.h"
 #include "fmt/format.h"
 #include "proto/error_detail.h"
+#include "quorate/batch.h"
 
 namespace quorate::client {
 namespace {
@@ -14,7 +15,25 @@ std::string Hex(const std::array<uint8_t, 16>& bytes) {
   return ToHex(std::string(bytes.begin(), bytes.end()));
 }
 
+std::string ValueUnlessAbsent(const Result& read, std::string_view value,
+                              std::string_view otherwise) {
+  if (!read.ok() && !read.absent()) {
+    throw ReadError(read);
+  }
+  return std::string(read.ok() ? value : otherwise);
+}
+
 }  // namespace
+
+ReadError::ReadError(const Result& failed) : std::runtime_error(PrintedText(failed)) {}
+
+std::string GetResult::value_or(std::string_view otherwise) const {
+  return ValueUnlessAbsent(*this, value, otherwise);
+}
+
+std::string BatchOperationResult::value_or(std::string_view otherwise) const {
+  return ValueUnlessAbsent(*this, value, otherwise);
+}
 
 ExactReason Result::exact_reason() const { return static_cast<ExactReason>(ReasonOf(status)); }
 

@@ -83,7 +83,14 @@ class TransactionRuns {
   std::optional<TransactionResult> RunOnce(
       const std::function<absl::Status(Transaction&)>& function) {
     Transaction transaction(this);
-    const absl::Status returned = function(transaction);
+    absl::Status returned = absl::CancelledError("a read failed");
+    try {
+      returned = function(transaction);
+    } catch (const ReadError&) {
+      if (!transaction.failed_read_) {
+        throw;  // the read was not the transaction's
+      }
+    }
     TransactionResult result = NotDone(returned, Reason::kRefused);
     if (transaction.failed_read_) {
       static_cast<Result&>(result) = *transaction.failed_read_;

@@ -140,9 +140,7 @@ struct BatchOperationResult : Result {
   std::optional<std::chrono::milliseconds> ttl{};
 
   // Gets; as GetResult::value_or.
-  [[nodiscard]] std::string value_or(std::string_view otherwise) const {
-    return ok() ? value : std::string(otherwise);
-  }
+  [[nodiscard]] std::string value_or(std::string_view otherwise) const;
 };
 
 // The overall outcome is kUnknown if any operation's is, else kNotDone if any operation's is (not

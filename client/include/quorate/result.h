@@ -9,6 +9,7 @@
 #include <cstdint>
 #include <iosfwd>
 #include <optional>
+#include <stdexcept>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -202,6 +203,13 @@ struct Result {
   [[nodiscard]] ExactReason exact_reason() const;
 };
 
+// The library's only exception: value_or was called on a read that failed, so nobody knows whether
+// the key exists. what() is the result as `<<` prints it.
+class ReadError : public std::runtime_error {
+ public:
+  explicit ReadError(const Result& failed);
+};
+
 // A missing key is kNotDone with kKeyNotFound.
 struct GetResult : Result {
   std::string value;
@@ -215,10 +223,9 @@ struct GetResult : Result {
   // The time until the key expires, at least 1 ms; an estimate. Unset: it does not expire.
   std::optional<std::chrono::milliseconds> ttl{};
 
-  // Returns `otherwise` if the key is absent or the read failed; absent() distinguishes the two.
-  [[nodiscard]] std::string value_or(std::string_view otherwise) const {
-    return ok() ? value : std::string(otherwise);
-  }
+  // Returns the value, or `otherwise` if the key is absent. It throws ReadError if the read failed.
+  // Client::Transact catches that for its own reads, but a Handler must not let it escape.
+  [[nodiscard]] std::string value_or(std::string_view otherwise) const;
   // The value; empty unless ok().
   [[nodiscard]] const std::string& operator*() const { return value; }
 };

@@ -303,11 +303,10 @@ bool LockCall::WaitsOut(const Result& failed) {
 }
 
 void LockCall::ReadHolder(std::function<void(const std::string& holder)> done) {
-  loop_->core().Get(spec_.keyspace, spec_.name,
-                    {.timeout = loop_->RequestTimeout(), .read = ReadMode::kLinearizable},
-                    loop_->Then<GetResult>([done = std::move(done)](const GetResult& read) {
-                      done(read.value_or(""));
-                    }));
+  loop_->core().Get(
+      spec_.keyspace, spec_.name,
+      {.timeout = loop_->RequestTimeout(), .read = ReadMode::kLinearizable},
+      loop_->Then<GetResult>([done = std::move(done)](const GetResult& read) { done(*read); }));
 }
 
 void LockCall::GiveUp() {
