@@ -211,8 +211,23 @@ std::string ShortageText(Shortage lack, size_t count) {
   return partitions + " short of replicas";
 }
 
-void AddPartitionFindings(const NodeStatuses& answers, std::vector<Finding>* findings) {
-  const Holdings holdings(answers);
+void AddMetaVoterFindings(const NodeStatuses& answers, const Holdings& holdings,
+                          std::vector<Finding>* findings) {
+  for (const client::ReplicaRef& voter : answers.state.meta.replicas) {
+    const client::Partition alone{.group_id = 0, .replicas = {voter}, .coming = {}};
+    const client::NodeStatus* const status = answers.StatusOf(voter.node_id);
+    // Any other node has a finding that says more.
+    if (status != nullptr && status->ready && !status->disk_exhausted &&
+        (holdings.HasVoterBehind(alone) || holdings.AwaitsSnapshot(alone))) {
+      findings->push_back(
+          {Health::kDegraded,
+           fmt::format("node {}: its replica of the cluster state is behind", voter.node_id)});
+    }
+  }
+}
+
+void AddPartitionFindings(const NodeStatuses& answers, const Holdings& holdings,
+                          std::vector<Finding>* findings) {
   std::map<std::pair<bool /*hidden*/, Shortage>, std::vector<std::string>> lacking;
   for (const auto& keyspace : answers.state.keyspaces) {
     const bool is_hidden = answers.hidden.contains(keyspace.name);
@@ -498,7 +513,9 @@ std::string_view NameOf(Health health) {
 std::vector<Finding> FindingsOf(const NodeStatuses& answers) {
   std::vector<Finding> findings;
   const std::set<uint64_t> cut_off = AddRegionFindings(answers, &findings);
-  AddPartitionFindings(answers, &findings);
+  const Holdings holdings(answers);
+  AddPartitionFindings(answers, holdings, &findings);
+  AddMetaVoterFindings(answers, holdings, &findings);
   for (std::string& note : ClusterStateNotes(answers)) {
     findings.push_back({Health::kDegraded, std::move(note)});
   }

@@ -119,6 +119,20 @@ TEST_F(HealthTest, ANodeThatIsShortOfMemoryDegradesTheCluster) {
   EXPECT_EQ(health(), Health::kDegraded);
 }
 
+TEST_F(HealthTest, WaitsForAVoterOfTheMetaGroupThatIsBehind) {
+  answers_.statuses[0].node.leads_meta = true;
+  for (uint64_t id = 1; id <= 3; ++id) {
+    answers_.state.meta.replicas.push_back({.node_id = id, .incarnation = 10 + id});
+  }
+  EXPECT_EQ(text(), "");
+  answers_.behind = {13};
+  EXPECT_EQ(text(), "node 3: its replica of the cluster state is behind\n");
+  EXPECT_EQ(health(), Health::kDegraded);
+  answers_.behind = {};
+  answers_.replicas[1].replicas[0].awaiting_snapshot = {12};
+  EXPECT_EQ(text(), "node 2: its replica of the cluster state is behind\n");
+}
+
 TEST_F(HealthTest, ThreeNodesAreNotHealthyUntilTheClusterStateSurvivesOne) {
   answers_.state.meta.replicas = {{.node_id = 1, .incarnation = 7}};
   EXPECT_THAT(text(), HasSubstr("only one voter"));

@@ -174,12 +174,12 @@ Table NodeRows(const NodeStatuses& answers, const NodeStatuses* before, bool for
   return table;
 }
 
-// Returns the applied index of its leader for each voter of a keyspace, by incarnation.
+// Returns the applied index of its leader for each voter, by incarnation.
 std::map<uint64_t, uint64_t> IndexesToReach(const ReplicaStatuses& replicas) {
   std::map<uint64_t, uint64_t> indexes;
   for (const auto& [node, listed] : replicas) {
     for (const client::ReplicaStatus& leader : listed.replicas) {
-      if (leader.role != client::ReplicaRole::kLeader || leader.keyspace.empty()) {
+      if (leader.role != client::ReplicaRole::kLeader) {
         continue;
       }
       for (const uint64_t voter : leader.voters) {
