@@ -49,7 +49,7 @@ constexpr KeyspaceSetting kSettings[] = {
      .otherwise = kRaftIsAtomic},
     {.name = "atomic",
      .flag = "--atomic,!--no-atomic",
-     .help = "whether each key is linearizable",
+     .help = "whether each key is linearizable; on by default if the other settings allow it",
      .syntax = Syntax::kSwitch,
      .alter = Alter::kHigherValue,
      .only = kv::v1::REPLICATION_QUORUM,
@@ -212,7 +212,10 @@ void KeyspaceSetting::Set(uint64_t value, KeyspacePolicy* policy) const {
   }
 }
 
-bool KeyspaceSetting::IsOptional() const { return FieldOf(*this)->has_presence(); }
+bool KeyspaceSetting::IsOptional() const {
+  // Clients of 0.4.0 leave `atomic` out to say false.
+  return FieldOf(*this)->has_presence() && name != "atomic";
+}
 
 bool KeyspaceSetting::AppliesTo(const KeyspacePolicy& policy) const {
   if (IsRedisCluster(policy) && name == "split_above_bytes") {

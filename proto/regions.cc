@@ -69,7 +69,8 @@ absl::Status CheckRegionalQuorums(const KeyspacePolicy& policy) {
   }
   if (policy.atomic() || policy.on_partition() == kv::v1::ON_PARTITION_SLOPPY) {
     return InvalidField(policy.atomic() ? "policy.atomic" : "policy.on_partition",
-                        "neither atomic nor sloppy can be used with local and each quorums");
+                        "neither atomic nor sloppy can be used with local and each quorums; first "
+                        "alter it with --no-atomic or --on-partition strict");
   }
   return absl::OkStatus();
 }

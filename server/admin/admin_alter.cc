@@ -32,7 +32,8 @@ absl::Status CheckNothingIsReset(const kv::v1::KeyspacePolicy& present,
                                  const kv::v1::KeyspacePolicy& asked,
                                  const kv::v1::KeyspacePolicy& policy, uint32_t feature_level) {
   for (const KeyspaceSetting& setting : KeyspaceSettings()) {
-    if (setting.IsOptional() || setting.Get(asked) != 0) {
+    if (setting.IsOptional() || setting.Get(asked) != 0 ||
+        (setting.name == "atomic" && asked.has_atomic())) {
       continue;
     }
     kv::v1::KeyspacePolicy kept = asked;
@@ -61,6 +62,11 @@ absl::StatusOr<std::optional<ClusterCommand>> PlanAlteration(
   const kv::v1::KeyspacePolicy& present = TargetPolicy(keyspace);
   kv::v1::KeyspacePolicy whole = asked.policy();
   KeepMissingSettings(present, &whole);
+  // Only a caller who names it makes a keyspace atomic. One who has read it as true and leaves it
+  // out means false.
+  if (!whole.has_atomic() && (!present.atomic() || asked.policy_epoch() != 0)) {
+    whole.set_atomic(false);
+  }
   if (whole.replicas() == 0 && whole.regions().empty()) {
     whole.set_replicas(default_replicas);
   }
@@ -109,10 +115,12 @@ absl::StatusOr<std::optional<ClusterCommand>> PlanResize(
 
 // Returns the policy to copy to, or nullopt if the keyspace has it or is being copied to it.
 absl::StatusOr<std::optional<kv::v1::KeyspacePolicy>> PolicyToCopyTo(
-    const kv::v1::Keyspace& keyspace, const kv::v1::RepartitionKeyspaceRequest& asked) {
+    const kv::v1::Keyspace& keyspace, const kv::v1::RepartitionKeyspaceRequest& asked,
+    uint32_t feature_level) {
   const bool copies = keyspace.copy().target_id() != 0;
-  ASSIGN_OR_RETURN(const auto to,
-                   PolicyAfterCopy(copies ? keyspace.copy().from() : keyspace.policy(), asked));
+  ASSIGN_OR_RETURN(
+      const auto to,
+      PolicyAfterCopy(copies ? keyspace.copy().from() : keyspace.policy(), asked, feature_level));
   if (SamePolicy(to, copies ? keyspace.copy().to() : keyspace.policy())) {
     return std::nullopt;
   }
@@ -149,7 +157,7 @@ absl::StatusOr<std::optional<ClusterCommand>> PlanRepartition(
   if (!keyspace.ok() || request.cancel()) {
     return keyspace.ok() ? PlanCancellation(**keyspace) : keyspace.status();
   }
-  const auto to = PolicyToCopyTo(**keyspace, request);
+  const auto to = PolicyToCopyTo(**keyspace, request, view.feature_level());
   const auto report = parts.membership->LatestReport();
   if (!to.ok() || report == nullptr) {
     return to.ok() ? MakeError(kv::v1::REASON_NO_LEADER, kv::v1::OUTCOME_NOT_DONE,

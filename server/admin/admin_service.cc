@@ -109,6 +109,9 @@ absl::StatusOr<kv::v1::Keyspace> KeyspaceToCreate(const ClusterView& view, const
       asked.lease() == kv::v1::LEASE_USE_UNSPECIFIED) {
     wanted.mutable_policy()->set_lease(kv::v1::LEASE_USE_ON);
   }
+  if (found != nullptr && !found->policy().atomic() && !asked.has_atomic()) {
+    wanted.mutable_policy()->clear_atomic();
+  }
   return wanted;
 }
 

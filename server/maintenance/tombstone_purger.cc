@@ -234,7 +234,7 @@ internal::v1::Command TombstonePurger::SelectPurgeable(const PageAnswer& page, P
       continue;
     }
     // Ignore the local clock, or this owner might keep what the others have removed.
-    if (!deleted && entry.expiry_us() > StampToMicros(pass->floor)) {
+    if (entry.expiry_us() > StampToMicros(pass->floor)) {
       pass->expiry_us = std::min(pass->expiry_us, entry.expiry_us());
       continue;
     }

@@ -2,8 +2,11 @@
 
 #include <algorithm>
 #include <chrono>
+#include <optional>
+#include <string_view>
 #include <utility>
 
+#include "common/mutex.h"
 #include "common/status_macros.h"
 #include "proto/error_detail.h"
 #include "server/exchange/request_sampler.h"
@@ -52,6 +55,7 @@ class ReadOperation : public std::enable_shared_from_this<ReadOperation> {
       done_(TooFewAlive(partition_, alive, needed, /*write=*/false));
       return;
     }
+    has_asked_clocks_ = false;
     OwnerRound::Run(
         context_, partition_,
         {.request = ReadOf(found_.key, /*version_only=*/false),
@@ -91,12 +95,22 @@ class ReadOperation : public std::enable_shared_from_this<ReadOperation> {
       found_.deleted = newest.answer->deleted();
       found_.value = newest.answer->value();
     }
+    Settle(replies);
+  }
+
+  // Gives owners what they lack of the record that was found, and answers.
+  void Settle(const OwnerReplies& replies) {
     // Only a record without values needs to be looked into.
     const uint64_t stamp =
         LatestStampIn(answer_.version.view(), found_.value, partition_.siblings && found_.deleted);
     if (IsPurgeable({.stamp = stamp, .deleted = found_.deleted, .expiry_us = found_.expiry_us},
                     partition_.purged)) {
+      answer_.found = answer_.found && !partition_.settles_expiry;
       Answer();  // the tombstone is about to go everywhere
+      return;
+    }
+    if (partition_.settles_expiry && found_.expiry_us != 0 && !found_.deleted &&
+        !SettleExpiry(replies)) {
       return;
     }
     const size_t with = CountWith(replies, answer_.version);
@@ -107,6 +121,53 @@ class ReadOperation : public std::enable_shared_from_this<ReadOperation> {
     // This comes first because Answer moves the value away.
     ReadRepair(replies);
     Answer();
+  }
+
+  // Turns a value that most owners' clocks find expired into its tombstone, which no owner has yet.
+  // Returns false if it asks more owners first.
+  bool SettleExpiry(const OwnerReplies& replies) {
+    const ExpiryVerdict verdict = JudgeExpiry(replies);
+    const bool may_be_due =
+        !answer_.found || std::ranges::any_of(replies, [this](const OwnerReply& reply) {
+          return reply.answer && std::cmp_greater_equal(reply.answer->wall_us(), found_.expiry_us);
+        });
+    if (verdict == ExpiryVerdict::kOpen && may_be_due && !has_asked_clocks_) {
+      AskClocks();
+      return false;
+    }
+    answer_.found = verdict != ExpiryVerdict::kExpired;
+    answer_.ttl_ms = answer_.found ? TtlMsLeft(found_.expiry_us, WallMicrosOf(*context_)) : 0;
+    if (!answer_.found) {
+      answer_.version = ExpiredVersionOf(answer_.version);
+      found_.deleted = true;
+      found_.value.clear();
+    }
+    return true;
+  }
+
+  // Reads again, from all owners. If their clocks still disagree, the value lives.
+  void AskClocks() {
+    has_asked_clocks_ = true;
+    const size_t owners = QuorumPartition::CountLeast(
+        partition_.owners, [](const QuorumPartition::Owner& /*owner*/) { return true; });
+    const size_t needed = std::max(partition_.read_quorum, (owners / 2) + 1);
+    const size_t alive = CountAlive(*context_, partition_);
+    const MonotonicTime now = context_->clock->Now();
+    OwnerRound::Run(
+        context_, partition_,
+        {.request = ReadOf(found_.key, /*version_only=*/false),
+         .needed = needed,
+         .ask_all = true,
+         .deadline = now + ((deadline_ - now) / 2),  // a silent owner must not use up the time
+         .enough =
+             [needed, alive](const OwnerReplies& replies) {
+               const size_t answers = CountAnswers(replies);
+               return answers >= needed &&
+                      (answers >= alive || JudgeExpiry(replies) != ExpiryVerdict::kOpen);
+             }},
+        [self = shared_from_this(), needed](const OwnerReplies& replies, bool /*enough*/) {
+          self->OnRead(replies, CountAnswers(replies) >= needed);
+        });
   }
 
   // Merges the siblings of all answers into one record.
@@ -174,8 +235,9 @@ class ReadOperation : public std::enable_shared_from_this<ReadOperation> {
       }
     }
     answer_.value = std::move(found_.value);
-    // A value with a ttl may predate atomic mode, and its expiry still depends on clocks.
-    answer_.linearizable = partition_.linearizable && found_.expiry_us == 0;
+    answer_.expiry_us = found_.expiry_us;
+    answer_.linearizable =
+        partition_.linearizable && (partition_.settles_expiry || found_.expiry_us == 0);
     answer_.up_to_date = partition_.up_to_date;
     done_(std::move(answer_));
   }
@@ -187,6 +249,85 @@ class ReadOperation : public std::enable_shared_from_this<ReadOperation> {
   QuorumValue found_;
   SiblingSet united_;
   QuorumRead answer_;
+  bool has_asked_clocks_ = false;
+};
+
+// Reads the unsettled keys of a page, which writes their records back. Its reads keep it alive.
+class PageSettling : public std::enable_shared_from_this<PageSettling> {
+ public:
+  PageSettling(const QuorumContext* context, UnsettledPage page, MonotonicTime deadline,
+               Callback<PageAnswer> done)
+      : context_(context), deadline_(deadline), page_(std::move(page)), done_(std::move(done)) {}
+
+  void Start() {
+    for (size_t index = 0; index < std::min(kReadsAtOnce, page_.keys.size()); ++index) {
+      Read(index);
+    }
+  }
+
+ private:
+  static constexpr size_t kReadsAtOnce = 32;
+
+  // Each read begins the one that is kReadsAtOnce keys further on.
+  void Read(size_t index) {
+    std::make_shared<ReadOperation>(
+        context_, page_.partition, page_.keys[index], deadline_,
+        [self = shared_from_this(), index](absl::StatusOr<QuorumRead> read) {
+          if (self->Take(self->page_.keys[index], std::move(read)) &&
+              index + kReadsAtOnce < self->page_.keys.size()) {
+            self->Read(index + kReadsAtOnce);
+          }
+        })
+        ->Start();
+  }
+
+  // Returns whether the page still waits for reads.
+  bool Take(const std::string& key, absl::StatusOr<QuorumRead> read) {
+    std::optional<Callback<PageAnswer>> done;
+    {
+      const MutexLock lock(&mutex_);
+      if (!done_) {
+        return false;
+      }
+      if (read.ok()) {
+        Replace(key, &*read);
+        if (++settled_ < page_.keys.size()) {
+          return true;
+        }
+      }
+      done.swap(done_);
+    }
+    read.ok() ? (*done)(std::move(page_.answer)) : (*done)(read.status());
+    return false;
+  }
+
+  // A key that the page has left out stays so: no later read finds less than its tombstone.
+  void Replace(const std::string& key, QuorumRead* read) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
+    std::vector<kv::v1::ScanEntry>& entries = page_.answer.entries;
+    const auto entry = std::ranges::lower_bound(
+        entries, std::string_view(key), page_.order,
+        [](const kv::v1::ScanEntry& each) { return std::string_view(each.key()); });
+    if (entry == entries.end() || entry->key() != key) {
+      return;
+    }
+    if (!read->found) {
+      entries.erase(entry);
+      return;
+    }
+    if (!page_.keys_only) {
+      entry->set_value(std::move(read->value));
+    }
+    entry->set_version(read->version.ToBytes());
+    entry->set_ttl_ms(read->ttl_ms);
+    entry->set_expiry_us(read->expiry_us);
+  }
+
+  const QuorumContext* const context_;
+  const MonotonicTime deadline_;
+  Mutex mutex_;
+  UnsettledPage page_;  // only `answer` changes: under the mutex, until `done_` is taken
+  size_t settled_ ABSL_GUARDED_BY(mutex_) = 0;
+  std::optional<Callback<PageAnswer>> done_ ABSL_GUARDED_BY(mutex_);
 };
 
 // One running write. Its rounds keep it alive.
@@ -333,7 +474,8 @@ class WriteOperation : public std::enable_shared_from_this<WriteOperation> {
       // A write that may be stored keeps its version under a new placement. With a higher one it
       // could reappear after being overwritten.
       const bool renewed = Renew(*context_, &partition_) && partition_.era == era;
-      if (renewed && (!partition_.atomic || above_earlier_) &&
+      // A restamped write may have been read under its first version, so it is not atomic.
+      if (renewed && (!partition_.atomic || (above_earlier_ && !answer_.restamped)) &&
           answer_.version.stamp() > partition_.floor && (may_be_stored_ || ttl_ms_ == TtlMs())) {
         SendStamped();  // the same version: whoever has it already does not store it twice
       } else if (renewed && !may_be_stored_) {
@@ -394,7 +536,12 @@ void Coordinator::Read(const QuorumPartition& partition, std::string key, Monoto
 
 void Coordinator::ReadPage(const QuorumPartition& partition, PageQuery query,
                            MonotonicTime deadline, Callback<PageAnswer> done) {
-  PageRead::Run(context_, partition, std::move(query), deadline, std::move(done));
+  PageRead::Run(context_, partition, std::move(query), deadline, std::move(done),
+                [context = context_, deadline](UnsettledPage page, Callback<PageAnswer> settled) {
+                  std::make_shared<PageSettling>(context, std::move(page), deadline,
+                                                 std::move(settled))
+                      ->Start();
+                });
 }
 
 void Coordinator::Write(QuorumPartition partition, QuorumValue value, MonotonicTime deadline,

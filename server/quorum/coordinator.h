@@ -29,6 +29,7 @@ struct QuorumRead {
   std::vector<std::string> siblings{};
   SeenWrites seen{};
   uint64_t ttl_ms = 0;  // as in kv.v1.GetResponse
+  uint64_t expiry_us = 0;
 };
 
 // Serves the clients of quorum keyspaces on any node, in one or two rounds of requests to the
@@ -44,7 +45,9 @@ struct QuorumRead {
 // owners have a newer version, the write is sent again above that. See also sibling_write.h.
 //
 // The writer's wall clock sets a value's expiry, and the reader's decides whether to hide it.
-// Owners copy it unchanged until it is purged, so a reader's wrong clock destroys nothing.
+// Owners copy it unchanged until it is purged, so a reader's wrong clock destroys nothing. An
+// atomic read must not hide what a later one shows. So it asks the owners' clocks instead, and if
+// most confirm the expiry, it writes back a tombstone (ExpiredVersionOf) before it answers.
 //
 // Besides a deadline, the error is TOO_FEW_OWNERS: immediate and "not done" if known beforehand,
 // "unknown" for a write that was sent. Thread-safe. Running calls may outlive the coordinator.
@@ -57,7 +60,7 @@ class Coordinator {
   void Read(const QuorumPartition& partition, std::string key, MonotonicTime deadline,
             Callback<QuorumRead> done);
   // Reads a page in key order. Each value is the newest that `read_quorum` owners had at some
-  // moment during the call (page_read.h).
+  // moment during the call (page_read.h). In atomic mode it is written back as by Read.
   void ReadPage(const QuorumPartition& partition, PageQuery query, MonotonicTime deadline,
                 Callback<PageAnswer> done);
   void Write(QuorumPartition partition, QuorumValue value, MonotonicTime deadline,

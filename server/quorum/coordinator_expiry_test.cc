@@ -1,5 +1,9 @@
 // Coordinator: values with a ttl.
 #include <chrono>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
 
 #include "gtest/gtest.h"
 #include "server/quorum/coordinator_fixture.h"
@@ -42,6 +46,79 @@ TEST_F(CoordinatorTest, AnExpiredValueIsHiddenAndMendedAsItIs) {
   time_.RunFor(milliseconds(10));
   EXPECT_EQ(ValueOn(1), "new");
   EXPECT_EQ(OwnerOn(1).values["k"].expiry_us(), OwnerOn(2).values["k"].expiry_us());
+}
+
+constexpr WallMicros kHourAheadUs = 3'600'000'000;
+
+TEST_F(CoordinatorTest, AnExpiryThatAnAtomicReadHasReportedHoldsWhateverTheClocksSayLater) {
+  partition_.atomic = partition_.linearizable = partition_.settles_expiry = true;
+  partition_.ttl_ms = 1000;
+  ASSERT_TRUE(Write("v").ok());
+  time_.RunFor(std::chrono::seconds(2));
+  OwnerOn(1).clock_ahead = -kHourAheadUs;  // the others outvote it
+  const QuorumRead expired = Read().value();
+  EXPECT_FALSE(expired.found);
+  EXPECT_TRUE(expired.linearizable);
+  OwnerOn(2).clock_ahead = OwnerOn(3).clock_ahead = -kHourAheadUs;
+  EXPECT_FALSE(Read()->found);
+  OwnerOn(1).clock_ahead = OwnerOn(2).clock_ahead = OwnerOn(3).clock_ahead = 0;
+  ASSERT_TRUE(Write("later").ok());
+  EXPECT_EQ(Read()->value, "later");
+}
+
+TEST_F(CoordinatorTest, OneFastClockExpiresNothingInAtomicMode) {
+  partition_.atomic = partition_.settles_expiry = true;
+  partition_.ttl_ms = 60'000;
+  ASSERT_TRUE(Write("v").ok());
+  OwnerOn(1).clock_ahead = kHourAheadUs;
+  EXPECT_EQ(Read()->value, "v");
+  OwnerOn(3).silent = true;
+  EXPECT_EQ(Read()->value, "v");
+  EXPECT_EQ(ValueOn(1), "v");
+}
+
+TEST_F(CoordinatorTest, AnAtomicScanWritesBackValuesDeletionsAndExpiries) {
+  partition_.atomic = partition_.settles_expiry = true;
+  const std::string older = Version::Make(1, 10).ToBytes();
+  const std::string newer = Version::Make(1, 20).ToBytes();
+  for (uint64_t node = 1; node <= 3; ++node) {
+    for (const char* key : {"deleted", "expired", "put"}) {
+      OwnerOn(node).values[key].set_version(older);
+      OwnerOn(node).values[key].set_value("old");
+    }
+    OwnerOn(node).values["expired"].set_expiry_us(1);
+  }
+  OwnerOn(1).values["deleted"].set_version(newer);
+  OwnerOn(1).values["deleted"].set_deleted(true);
+  OwnerOn(1).values["put"].set_version(newer);
+  OwnerOn(1).values["put"].set_value("new");
+  context_.ask_page = [this](const QuorumPartition&, const QuorumPartition::Owner& owner,
+                             const PageQuery&, MonotonicTime, Callback<PageAnswer> done) {
+    PageAnswer page;
+    for (const auto& [key, stored] : owners_[owner.node].values) {
+      if (stored.deleted()) {
+        page.deleted.push_back(static_cast<uint32_t>(page.entries.size()));
+      }
+      kv::v1::ScanEntry& entry = page.entries.emplace_back();
+      entry.set_key(key);
+      entry.set_version(stored.version());
+      entry.set_expiry_us(stored.expiry_us());
+    }
+    done(std::move(page));
+  };
+  std::optional<absl::StatusOr<PageAnswer>> page;
+  coordinator_.ReadPage(partition_,
+                        {.begin = "", .end = "", .limit = 10, .bytes_max = 1000, .keys_only = true},
+                        time_.Now() + std::chrono::seconds(2),
+                        [&](absl::StatusOr<PageAnswer> got) { page = std::move(got); });
+  time_.RunUntil([&] { return page.has_value(); });
+  const std::vector<kv::v1::ScanEntry> entries = page.value().value().entries;
+  ASSERT_EQ(entries.size(), 1U);
+  EXPECT_EQ(entries[0].key(), "put");
+  EXPECT_EQ(entries[0].value(), "");
+  EXPECT_EQ(OwnerOn(2).values["put"].value(), "new");
+  EXPECT_TRUE(OwnerOn(2).values["deleted"].deleted());
+  EXPECT_TRUE(OwnerOn(2).values["expired"].deleted());
 }
 
 }  // namespace

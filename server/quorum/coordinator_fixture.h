@@ -110,7 +110,9 @@ class CoordinatorTest : public ::testing::Test {
       return refusal;
     }
     if (request.has_read()) {
-      return stored;
+      internal::v1::OwnerAnswer found = stored;
+      found.set_wall_us(time_.WallNow() + owner.clock_ahead);
+      return found;
     }
     ++owner.merges;
     const internal::v1::MergeCommand& merge = request.merge();

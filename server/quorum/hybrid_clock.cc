@@ -3,20 +3,24 @@
 #include <algorithm>
 
 #include "server/replication/clock_skew.h"
-#include "server/storage/version.h"
 
 namespace quorate {
 namespace {
 
 constexpr WallMicros kSkewMicros =
     std::chrono::duration_cast<std::chrono::microseconds>(kClockSkewMax).count();
-constexpr uint64_t kFarBit = 1;
-constexpr uint64_t kRewindsMask = 0x7f;
+// The lowest bit of a tie-breaker is left to ExpiredVersionOf.
+constexpr uint64_t kFarBit = 2;
+constexpr uint64_t kRewindsMask = 0x3f;
 
 }  // namespace
 
 bool IsTooFarAhead(uint64_t stamp, WallMicros wall) {
   return stamp > StampFromMicros(wall + kSkewMicros);
+}
+
+Version ExpiredVersionOf(const Version& value) {
+  return Version::Make(value.era(), value.stamp(), value.tie() + 1);
 }
 
 IssuedStamp HybridClock::Next(NodeId node, uint64_t seen) {
@@ -28,7 +32,7 @@ IssuedStamp HybridClock::Next(NodeId node, uint64_t seen) {
     ++rewinds_;
   }
   const uint64_t tie =
-      (node.value() & 0xffff) << 24 | (boot_ & 0xffff) << 8 | (rewinds_ & kRewindsMask) << 1;
+      (node.value() & 0xffff) << 24 | (boot_ & 0xffff) << 8 | (rewinds_ & kRewindsMask) << 2;
   const uint64_t own = std::max(last_ + 1, StampFromMicros(wall));
   if (seen < own) {
     last_ = own;

@@ -6,6 +6,7 @@
 
 #include "common/mutex.h"
 #include "server/runtime/runtime.h"
+#include "server/storage/version.h"
 
 namespace quorate {
 
@@ -23,6 +24,10 @@ struct IssuedStamp {
 
   friend bool operator==(const IssuedStamp&, const IssuedStamp&) = default;
 };
+
+// Returns the version of the tombstone that marks a value as expired. It is the next one after the
+// value's, and no write gets it. So it replaces that value, and nothing that was written later.
+[[nodiscard]] Version ExpiredVersionOf(const Version& value);
 
 // Issues a coordinator's versions: a hybrid logical clock (Kulkarni et al., OPODIS 2014).
 // Thread-safe.

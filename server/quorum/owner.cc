@@ -54,7 +54,7 @@ OwnerAnswer AskedByOldPlacement() {
   return answer;
 }
 
-OwnerAnswer AnswerOf(absl::StatusOr<ReadAnswer> read, bool version_only) {
+OwnerAnswer AnswerOf(absl::StatusOr<ReadAnswer> read, bool version_only, WallMicros wall) {
   if (!read.ok()) {
     return RefusalOf(read.status());
   }
@@ -62,23 +62,24 @@ OwnerAnswer AnswerOf(absl::StatusOr<ReadAnswer> read, bool version_only) {
   answer.set_deleted(!read->found && !read->version.empty());
   answer.set_version(std::move(read->version));
   answer.set_expiry_us(read->expiry_us);
+  answer.set_wall_us(wall);
   if (!version_only) {
     answer.set_value(std::move(read->value));
   }
   return answer;
 }
 
-void Read(ReplicaHost* host, const OwnerRequest& request, CallOptions options,
+void Read(ReplicaHost* host, const OwnerRequest& request, CallOptions options, WallMicros wall,
           absl::AnyInvocable<void(OwnerAnswer)> done) {
   const GroupId group = GroupOfOwner(ReplicaId(request.owner()));
   const bool version_only = request.read().version_only();
   if (auto leased = host->TryLeaseGet(group, request.read().key())) {
-    done(AnswerOf(*std::move(leased), version_only));
+    done(AnswerOf(*std::move(leased), version_only, wall));
     return;
   }
   host->Get(group, request.read().key(), options,
-            [version_only, done = std::move(done)](absl::StatusOr<ReadAnswer> read) mutable {
-              done(AnswerOf(std::move(read), version_only));
+            [version_only, wall, done = std::move(done)](absl::StatusOr<ReadAnswer> read) mutable {
+              done(AnswerOf(std::move(read), version_only, wall));
             });
 }
 
@@ -177,7 +178,7 @@ void WriteSibling(ReplicaHost* host, OwnerRequest& request, CallOptions options,
       [host, options, read = std::move(read), done = std::move(done)](OwnerAnswer answer) mutable {
         // It was placed before: the key has it, or what replaced it since.
         if (answer.code() == 0 && !answer.version().empty() && answer.value().empty()) {
-          Read(host, read, options, std::move(done));
+          Read(host, read, options, /*wall=*/0, std::move(done));
         } else {
           done(std::move(answer));
         }
@@ -258,7 +259,8 @@ void ServeOwner(ReplicaHost* host, const Clock* clock, OwnerRequest request, Mon
                 absl::AnyInvocable<void(OwnerAnswer)> done, const OwnerMemory& memory) {
   const CallOptions options{.deadline = deadline};
   const CallOptions lasting{.deadline = std::max(deadline, clock->Now() + kWriteTimeoutMin)};
-  if (const char* const why = ClockSkewError(request, clock->WallNow())) {
+  const WallMicros wall = clock->WallNow();
+  if (const char* const why = ClockSkewError(request, wall)) {
     OwnerAnswer answer = RefusedFor(absl::StatusCode::kFailedPrecondition, why);
     answer.set_out(request.has_merge());  // a probe may have waited behind a large write
     done(std::move(answer));
@@ -272,7 +274,7 @@ void ServeOwner(ReplicaHost* host, const Clock* clock, OwnerRequest request, Mon
         memory.merges->Await(NameOf(request, request.read().key(), asked_for), &done)) {
       return;
     }
-    Read(host, request, options, std::move(done));
+    Read(host, request, options, wall, std::move(done));
     return;
   }
   if (request.has_fence()) {

@@ -6,6 +6,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <string_view>
 #include <utility>
 
 #include "common/status_macros.h"
@@ -14,6 +15,7 @@
 #include "server/quorum/verdict.h"
 #include "server/replication/applying/sibling_set.h"
 #include "server/replication/expiry_time.h"
+#include "server/storage/version.h"
 
 namespace quorate {
 namespace {
@@ -47,10 +49,19 @@ absl::StatusOr<bool> ShowSiblings(kv::v1::ScanEntry* entry) {
   return true;
 }
 
+bool IsPurgedIn(const QuorumPartition& partition, const kv::v1::ScanEntry& entry, bool deleted) {
+  return IsPurgeable({.stamp = Version::FromBytes(entry.version()).value_or(Version()).stamp(),
+                      .deleted = deleted,
+                      .expiry_us = entry.expiry_us()},
+                     partition.purged);
+}
+
 // This runs after the merge, because an expired record hides older values of other owners.
-void HideExpired(uint64_t now_us, std::vector<kv::v1::ScanEntry>* entries) {
-  std::erase_if(*entries, [now_us](const kv::v1::ScanEntry& entry) {
-    return HasExpired(entry.expiry_us(), now_us);
+void HideExpired(const QuorumPartition& partition, uint64_t now_us,
+                 std::vector<kv::v1::ScanEntry>* entries) {
+  std::erase_if(*entries, [&](const kv::v1::ScanEntry& entry) {
+    return partition.settles_expiry ? IsPurgedIn(partition, entry, /*deleted=*/false)
+                                    : HasExpired(entry.expiry_us(), now_us);
   });
   for (kv::v1::ScanEntry& entry : *entries) {
     entry.set_ttl_ms(TtlMsLeft(entry.expiry_us(), now_us));
@@ -106,9 +117,9 @@ absl::StatusOr<PageAnswer> MergePages(std::vector<PageAnswer> pages, bool siblin
 }
 
 void PageRead::Run(const QuorumContext* context, QuorumPartition partition, PageQuery query,
-                   MonotonicTime deadline, Callback<PageAnswer> done) {
-  const std::shared_ptr<PageRead> read(
-      new PageRead(context, std::move(partition), std::move(query), deadline, std::move(done)));
+                   MonotonicTime deadline, Callback<PageAnswer> done, Settle settle) {
+  const std::shared_ptr<PageRead> read(new PageRead(context, std::move(partition), std::move(query),
+                                                    deadline, std::move(done), std::move(settle)));
   {
     const MutexLock lock(&read->mutex_);
     // The timer keeps the read alive, so it is answered even if nothing else holds it.
@@ -118,12 +129,13 @@ void PageRead::Run(const QuorumContext* context, QuorumPartition partition, Page
 }
 
 PageRead::PageRead(const QuorumContext* context, QuorumPartition partition, PageQuery query,
-                   MonotonicTime deadline, Callback<PageAnswer> done)
+                   MonotonicTime deadline, Callback<PageAnswer> done, Settle settle)
     : context_(context),
       deadline_(deadline),
       siblings_(partition.siblings),
       keys_only_(query.keys_only),
       query_(WithValues(std::move(query), siblings_)),
+      settle_(std::move(settle)),
       partition_(std::move(partition)),
       done_(std::move(done)) {}
 
@@ -219,8 +231,7 @@ void PageRead::OnPage(uint64_t round, size_t owner, absl::StatusOr<PageAnswer> p
   // A page that has more, and does not say behind which key, would keep the scan where it is.
   const bool sound = page.ok() && (!page->more || !page->LastScannedKey().empty());
   std::vector<Answered> enough;
-  bool up_to_date = false;
-  std::string region;
+  QuorumPartition partition;
   {
     const MutexLock lock(&mutex_);
     if (round != round_ || !done_) {
@@ -240,22 +251,58 @@ void PageRead::OnPage(uint64_t round, size_t owner, absl::StatusOr<PageAnswer> p
     if (AreEnough(answers_, partition_.read_quorum)) {
       ++round_;  // later answers are too late
       enough = std::move(answers_);
-      up_to_date = partition_.up_to_date;
-      region = partition_.region;
+      partition = partition_;
     } else if (std::any_of(answers_.begin(), answers_.end(),
                            [&](const Answered& each) { return !each.silent && !each.page; })) {
       return;
     }
   }
   if (!enough.empty()) {
-    Take(std::move(enough), up_to_date, std::move(region));
+    Take(std::move(enough), std::move(partition));
     return;
   }
   context_->control->PostAt(context_->clock->Now() + kPageRetryDelay,
                             [self = shared_from_this()] { self->Ask(); });
 }
 
-void PageRead::Take(std::vector<Answered> answers, bool up_to_date, std::string region) {
+std::vector<std::string> PageRead::UnsettledKeys(const std::vector<Answered>& answers,
+                                                 const QuorumPartition& partition) const {
+  struct Held {
+    const kv::v1::ScanEntry* newest = nullptr;
+    bool deleted = false;
+    uint64_t holders = 0;  // a bit for each of `answers`
+  };
+  std::map<std::string_view, Held, KeyOrder> records(query_.order);
+  for (size_t owner = 0; owner < answers.size(); ++owner) {
+    const std::optional<PageAnswer>& page = answers[owner].page;
+    for (uint32_t i = 0; page && i < page->entries.size(); ++i) {
+      const kv::v1::ScanEntry& entry = page->entries[i];
+      Held& held = records[entry.key()];
+      if (held.newest == nullptr || entry.version() > held.newest->version()) {
+        held = {.newest = &entry, .deleted = std::ranges::binary_search(page->deleted, i)};
+      }
+      held.holders |= entry.version() == held.newest->version() ? uint64_t{1} << owner : 0;
+    }
+  }
+  const uint64_t now_us = WallMicrosOf(*context_);
+  std::vector<std::string> keys;
+  for (const auto& [key, held] : records) {
+    const size_t holders = QuorumPartition::CountLeast(answers, [&](const Answered& each) {
+      return (held.holders >> (&each - answers.data()) & 1) != 0;
+    });
+    const bool is_due =
+        partition.settles_expiry && !held.deleted && HasExpired(held.newest->expiry_us(), now_us);
+    if ((is_due || holders < partition.write_quorum) && keys.size() < kUnsettledMax &&
+        !IsPurgedIn(partition, *held.newest, held.deleted)) {
+      keys.emplace_back(key);
+    }
+  }
+  return keys;
+}
+
+void PageRead::Take(std::vector<Answered> answers, QuorumPartition partition) {
+  std::vector<std::string> unsettled =
+      partition.atomic ? UnsettledKeys(answers, partition) : std::vector<std::string>();
   std::vector<PageAnswer> pages;
   std::set<NodeId> owners;
   std::set<NodeId> stand_ins;
@@ -270,7 +317,18 @@ void PageRead::Take(std::vector<Answered> answers, bool up_to_date, std::string 
     Finish(merged.status());
     return;
   }
-  HideExpired(WallMicrosOf(*context_), &merged->entries);
+  // Beyond the shortest page, the owners' records are unknown.
+  std::erase_if(unsettled, [&](const std::string& key) {
+    return merged->more && query_.order(merged->through, key);
+  });
+  if (unsettled.size() == kUnsettledMax) {
+    merged->more = true;
+    merged->through = unsettled.back();
+    std::erase_if(merged->entries, [&](const kv::v1::ScanEntry& entry) {
+      return query_.order(merged->through, entry.key());
+    });
+  }
+  HideExpired(partition, WallMicrosOf(*context_), &merged->entries);
   if (keys_only_) {
     for (kv::v1::ScanEntry& entry : merged->entries) {
       entry.clear_value();
@@ -278,10 +336,21 @@ void PageRead::Take(std::vector<Answered> answers, bool up_to_date, std::string 
     }
   }
   merged->owners = std::move(owners);
-  merged->region = std::move(region);
+  merged->region = partition.region;
   merged->stand_ins = std::move(stand_ins);
-  merged->age = up_to_date ? std::optional(Duration::zero()) : std::nullopt;
-  Finish(std::move(merged));
+  merged->age = partition.up_to_date ? std::optional(Duration::zero()) : std::nullopt;
+  if (unsettled.empty()) {
+    Finish(std::move(merged));
+    return;
+  }
+  settle_({.partition = std::move(partition),
+           .answer = *std::move(merged),
+           .keys = std::move(unsettled),
+           .order = query_.order,
+           .keys_only = keys_only_},
+          [self = shared_from_this()](absl::StatusOr<PageAnswer> page) {
+            self->Finish(std::move(page));
+          });
 }
 
 void PageRead::Finish(absl::StatusOr<PageAnswer> page) {

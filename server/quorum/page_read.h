@@ -1,9 +1,11 @@
 #ifndef SERVER_QUORUM_PAGE_READ_H_
 #define SERVER_QUORUM_PAGE_READ_H_
 
+#include <functional>
 #include <memory>
 #include <optional>
 #include <set>
+#include <string>
 #include <vector>
 
 #include "absl/status/statusor.h"
@@ -24,6 +26,16 @@ namespace quorate {
 [[nodiscard]] absl::StatusOr<PageAnswer> MergePages(std::vector<PageAnswer> pages,
                                                     bool siblings = false, KeyOrder order = {});
 
+// A page of an atomic partition that must not be returned before `keys` have been read one by one.
+// Their newest records, which may be tombstones, are on too few owners or seem to have expired.
+struct UnsettledPage {
+  QuorumPartition partition;
+  PageAnswer answer;
+  std::vector<std::string> keys;  // not empty
+  KeyOrder order{};
+  bool keys_only = false;
+};
+
 // Reads one page of a quorum partition in key order. It asks all live owners, plus stand-ins if the
 // partition is sloppy and they are too few. It merges the first `read_quorum` answers of each owner
 // set, without read repair. If they hold only tombstones, the page is empty. If too few nodes are
@@ -32,13 +44,18 @@ namespace quorate {
 // A read keeps itself alive until it is done. Thread-safe.
 class PageRead : public std::enable_shared_from_this<PageRead> {
  public:
-  // `context` must outlive the read. `done` runs once, by the deadline, on any thread.
+  // A page ends at the last of so many unsettled keys.
+  static constexpr size_t kUnsettledMax = 256;
+  using Settle = std::function<void(UnsettledPage, Callback<PageAnswer>)>;
+
+  // `context` must outlive the read. `done` runs once, by the deadline, on any thread. Only an
+  // atomic partition needs `settle`.
   static void Run(const QuorumContext* context, QuorumPartition partition, PageQuery query,
-                  MonotonicTime deadline, Callback<PageAnswer> done);
+                  MonotonicTime deadline, Callback<PageAnswer> done, Settle settle = nullptr);
 
  private:
   PageRead(const QuorumContext* context, QuorumPartition partition, PageQuery query,
-           MonotonicTime deadline, Callback<PageAnswer> done);
+           MonotonicTime deadline, Callback<PageAnswer> done, Settle settle);
 
   struct Answered {
     QuorumPartition::Owner owner;  // or its stand-in
@@ -54,8 +71,11 @@ class PageRead : public std::enable_shared_from_this<PageRead> {
   [[nodiscard]] static bool AreEnough(const std::vector<Answered>& answers, size_t needed);
   void GiveUp();
   void OnPage(uint64_t round, size_t owner, absl::StatusOr<PageAnswer> page);
-  // Merges the pages of a round that has enough. `up_to_date` comes from the partition.
-  void Take(std::vector<Answered> answers, bool up_to_date, std::string region);
+  // Returns the first kUnsettledMax unsettled keys, in order.
+  [[nodiscard]] std::vector<std::string> UnsettledKeys(const std::vector<Answered>& answers,
+                                                       const QuorumPartition& partition) const;
+  // Merges the pages of a round that has enough.
+  void Take(std::vector<Answered> answers, QuorumPartition partition);
   void Finish(absl::StatusOr<PageAnswer> page);
 
   const QuorumContext* const context_;
@@ -63,6 +83,7 @@ class PageRead : public std::enable_shared_from_this<PageRead> {
   const bool siblings_;
   const bool keys_only_;
   const PageQuery query_;
+  const Settle settle_;
 
   Mutex mutex_;
   QuorumPartition partition_ ABSL_GUARDED_BY(mutex_);

@@ -128,6 +128,29 @@ class PageReadTest : public ::testing::Test {
   std::vector<NodeId> asked_;
 };
 
+TEST_F(PageReadTest, AnAtomicPageEndsAtTheLastUnsettledKeyThatItMayHave) {
+  partition_.atomic = true;
+  partition_.write_quorum = 2;
+  for (size_t i = 0; i <= PageRead::kUnsettledMax; ++i) {
+    kv::v1::ScanEntry& entry = pages_[NodeId(1)].entries.emplace_back();
+    entry.set_key(std::to_string(1000 + i));
+    entry.set_version("1");
+  }
+  std::optional<UnsettledPage> unsettled;
+  PageRead::Run(
+      &context_, partition_, {.begin = "", .end = "", .limit = 1000, .bytes_max = 10'000},
+      time_.Now() + std::chrono::seconds(2), [](const absl::StatusOr<PageAnswer>& /*page*/) {},
+      [&](UnsettledPage page, Callback<PageAnswer> done) {
+        unsettled = std::move(page);
+        done(PageAnswer());
+      });
+  const UnsettledPage& page = unsettled.value();
+  EXPECT_EQ(page.keys.size(), PageRead::kUnsettledMax);
+  EXPECT_EQ(page.answer.entries.size(), PageRead::kUnsettledMax);
+  EXPECT_TRUE(page.answer.more);
+  EXPECT_EQ(page.answer.through, page.keys.back());
+}
+
 TEST_F(PageReadTest, TooFewOwnersAreToldBeforeAnybodyIsAsked) {
   down_ = {NodeId(2), NodeId(3)};
   stand_ins_ = {NodeId(4), NodeId(5)};  // not of a strict keyspace

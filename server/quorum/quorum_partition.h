@@ -66,6 +66,8 @@ struct QuorumPartition {
   bool atomic = false;
   // Linearizability is promised only if the partition is atomic on both sides of a policy change.
   bool linearizable = false;
+  // A value has expired only once a tombstone says so, which the read that finds it due writes.
+  bool settles_expiry = false;
   // A read sees every write acknowledged before it began, or a later one. A write of unknown
   // outcome may still appear later, and disappear again.
   bool up_to_date = false;

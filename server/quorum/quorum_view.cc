@@ -4,6 +4,7 @@
 #include <array>
 #include <utility>
 
+#include "proto/feature_level.h"
 #include "server/cluster/state/keyspace_policy.h"
 #include "server/cluster/state/replica_specs.h"
 #include "xxhash.h"
@@ -122,6 +123,7 @@ QuorumPartition QuorumPartitionIn(const ClusterView& view, const kv::v1::Keyspac
       .atomic = policy.atomic(),
       .linearizable = policy.atomic() && (!changing || (keyspace.change().from().atomic() &&
                                                         keyspace.change().to().atomic())),
+      .settles_expiry = policy.atomic() && view.feature_level() >= kSafeDefaultsFrom,
       .sloppy = IsSloppy(policy),
       .siblings = KeepsSiblings(policy),
       .ttl_ms = policy.ttl_ms(),

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <string>
+#include <utility>
 
 #include "fmt/format.h"
 #include "proto/error_detail.h"
@@ -62,6 +63,24 @@ AnsweringNodes NodesWith(const OwnerReplies& replies, const Version& version,
   nodes.owners.erase(std::unique(nodes.owners.begin(), nodes.owners.end()), nodes.owners.end());
   std::sort(nodes.stand_ins.begin(), nodes.stand_ins.end());
   return nodes;
+}
+
+ExpiryVerdict JudgeExpiry(const OwnerReplies& replies) {
+  const internal::v1::OwnerAnswer& newest = *Newest(replies)->answer;
+  const auto most_say = [&](bool expired) {
+    return 2 * QuorumPartition::CountLeast(replies,
+                                           [&](const OwnerReply& reply) {
+                                             return HasAnswered(reply) &&
+                                                    std::cmp_greater_equal(reply.answer->wall_us(),
+                                                                           newest.expiry_us()) ==
+                                                        expired;
+                                           }) >
+           QuorumPartition::CountLeast(replies, [](const OwnerReply& /*reply*/) { return true; });
+  };
+  if (newest.deleted() || newest.expiry_us() == 0 || most_say(false)) {
+    return ExpiryVerdict::kLives;
+  }
+  return most_say(true) ? ExpiryVerdict::kExpired : ExpiryVerdict::kOpen;
 }
 
 WriteVerdict JudgeWrite(const OwnerReplies& replies, const Version& version, size_t write_quorum,

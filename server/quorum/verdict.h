@@ -28,6 +28,14 @@ struct AnsweringNodes {
 [[nodiscard]] AnsweringNodes NodesWith(const OwnerReplies& replies, const Version& version,
                                        const std::string& region = "");
 
+enum class ExpiryVerdict : uint8_t {
+  kOpen,     // more answers would be needed
+  kLives,    // the newest record is no value with a ttl, or most owners' clocks are before its end
+  kExpired,  // most owners had nothing newer when their clocks had passed its end
+};
+// Judges the newest record among the answers to a read, of which there must be one.
+[[nodiscard]] ExpiryVerdict JudgeExpiry(const OwnerReplies& replies);
+
 enum class WriteVerdict : uint8_t {
   kWait,
   kDone,     // a write quorum has it

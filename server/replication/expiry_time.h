@@ -34,8 +34,10 @@ struct PurgeCandidate {
   uint64_t expiry_us = 0;
 };
 [[nodiscard]] constexpr bool IsPurgeable(const PurgeCandidate& record, uint64_t floor) {
+  // The tombstone of an expiry has its value's stamp. It stays as long as an owner may have that.
   return record.stamp <= floor &&
-         (record.deleted || HasExpired(record.expiry_us, StampToMicros(floor)));
+         (record.expiry_us == 0 ? record.deleted
+                                : HasExpired(record.expiry_us, StampToMicros(floor)));
 }
 
 }  // namespace quorate

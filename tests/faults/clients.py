@@ -62,7 +62,7 @@ WORKLOADS = {
     "quorum": Workload("reads, writes and deletes in a leaderless keyspace with atomic keys, whatever R and W",
                        (Part("quorum", quorums(("quorum", "quorum"), ("one", "all"), ("2", "all"), ("all", "2"))),)),
     "latest": Workload("the same without atomic keys: of concurrent values the latest stays",
-                       (Part("latest", (QUORUM, (*QUORUM, *ONE), SLOPPY, (*SLOPPY, *ONE))),)),
+                       (Part("latest", ((*QUORUM, "--no-atomic"), (*QUORUM, *ONE), SLOPPY, (*SLOPPY, *ONE))),)),
     "siblings": Workload("the same where all concurrent values stay, until somebody replaces them",
                          (Part("siblings", tuple((*words, "--conflict", "siblings") for words in (QUORUM, SLOPPY))),)),
     "pacelc": Workload("four keyspaces at once, one of each PACELC class", (

@@ -270,7 +270,7 @@ class ExpiryTest(ClusterTest):
 
     def test_refusals_name_their_cause(self):
         put, create = ("put", RAFT, "refused", "value"), ("keyspace", "create", "refused", "--replication", QUORUM)
-        self.cluster.create_keyspace("atomic", "--replication", QUORUM, "--atomic", "--partitions", "1")
+        self.cluster.create_keyspace("atomic", "--replication", QUORUM, "--partitions", "1")
         for code, words, cause in (
                 (USAGE, (*put, "--ttl", "30"), "30s"),
                 (USAGE, (*put, "--ttl", "0"), "never"),
@@ -282,8 +282,7 @@ class ExpiryTest(ClusterTest):
                 (REFUSED, ("touch", RAFT, "refused"), "ttl"),
                 (REFUSED, ("touch", QUORUM, "refused", "--ttl", "1h"), "raft"),
                 (REFUSED, ("put", QUORUM, "refused", "value", "--if-present"), "raft"),
-                (REFUSED, ("put", "atomic", "refused", "value", "--ttl", "1h"), "atomic"),
-                (REFUSED, ("keyspace", "alter", "atomic", "--ttl", "1h"), "atomic"),
+                (REFUSED, ("keyspace", "alter", "atomic", "--on-partition", "sloppy"), "--no-atomic"),
                 (REFUSED, (*create, "--conflict", "siblings", "--ttl", "1h"), "siblings")):
             with self.subTest(words=words):
                 self.assertIn(cause, self.error(code, *words)["message"])

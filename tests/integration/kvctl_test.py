@@ -285,11 +285,13 @@ class KvctlTest(ClusterTest):
 
     def test_linearizable_reads_of_a_quorum_keyspace_need_atomic(self):
         create = ["keyspace", "create", "q", "--replication", "quorum", "--replicas", "1", "--partitions", "1"]
-        for words in (create, ["keyspace", "alter", "q"]):
+        self.assertEqual(self.kvctl_run(*create, "--read", "linearizable", "--dry-run").code, DONE)
+        for words, off in ((create, ["--no-atomic"]), (["keyspace", "alter", "q"], [])):
             with self.subTest(words=words):
-                self.check_error(self.kvctl_run(*words, "--read", "linearizable"), "plain", cluster.REFUSED)
+                self.check_error(self.kvctl_run(*words, *off, "--read", "linearizable"), "plain", cluster.REFUSED)
                 self.assertEqual(self.kvctl_run(*words, "--read", "linearizable", "--atomic", "--dry-run").code, DONE)
-                self.assertEqual(self.kvctl_run(*words, KVCTL_READ="linearizable").code, DONE)
+                self.assertEqual(self.kvctl_run(*words, *off, KVCTL_READ="linearizable").code, DONE)
+        self.assertEqual(self.kvctl_run(*create).code, DONE, "a program finds what it made under the old default")
 
     def test_load_decodes_its_prefix(self):
         self.cluster.create_keyspace("loaded", "--partitions", "1")

@@ -119,7 +119,7 @@ class PolicyTest(ClusterTest):
         self.assertEqual(list(backup.json()), ["export_failed"])
 
     def test_a_quorum_keyspace_promises_only_what_it_keeps(self):
-        self.cluster.create_keyspace("carts", "--replication", "quorum", "--partitions", "2")
+        self.cluster.create_keyspace("carts", "--replication", "quorum", "--no-atomic", "--partitions", "2")
         for command in ("scan", "count", "export"):
             self.assert_code(REFUSED, self.cluster.kvctl_again(command, "carts", "--read", "linearizable"))
         self.assert_code(DONE, self.cluster.kvctl_again("put", "carts", "anna", "milk"))

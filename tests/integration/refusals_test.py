@@ -229,10 +229,13 @@ class PlainGrpcTest(OneNodeTest):
         self.assert_code(DONE, self.nodes.kvctl_again("backup", "create", store, "busy"))
 
     def test_an_alteration_without_an_epoch_resets_no_setting(self):
-        self.keyspace("carts", "--replication", "quorum", "--atomic")
+        self.keyspace("carts", "--replication", "quorum", "--on-partition", "sloppy")
+        self.keyspace("fast", "--lease", "on")
+        self.keyspace("safe", "--replication", "quorum")
         self.keyspace("pages", "--read", "bounded", "--staleness-bound", "1s")
         policy = {"replicas": 1, "partitions": 1, "value_bytes_max": 1000}
-        for name, more, field in (("carts", {"replication": "REPLICATION_QUORUM"}, "atomic"),
+        for name, more, field in (("carts", {"replication": "REPLICATION_QUORUM"}, "on_partition"),
+                                  ("fast", {}, "lease"),
                                   ("pages", {"read": "READ_MODE_BOUNDED"}, "staleness_bound_ms")):
             with self.assertRaises(grpc.RpcError) as refused:
                 self.administer("AlterKeyspace", name=name, policy=policy | more)
@@ -240,6 +243,10 @@ class PlainGrpcTest(OneNodeTest):
         self.administer("AlterKeyspace", name="pages", policy=policy | {"read": "READ_MODE_ANY"})
         self.administer("AlterKeyspace", name="carts", policy=policy | {"replication": "REPLICATION_QUORUM"},
                         policy_epoch=1)
+        for more, atomic in (({}, True), ({"atomic": False}, False), ({}, False)):
+            self.administer("AlterKeyspace", name="safe", policy=policy | {"replication": "REPLICATION_QUORUM"} | more)
+            self.assert_code(DONE, self.nodes.kvctl_again("keyspace", "alter", "safe", "--wait"))
+            self.assertEqual(self.nodes.kvctl_again("keyspace", "describe", "safe").json()["atomic"], atomic)
 
     def test_an_absent_key_is_told_to_a_session_that_has_seen_many_partitions(self):
         token = self.get("orders", b"k", session_token={}).header.session_token

@@ -99,7 +99,7 @@ class Servers:
 MODES = {
     "any": ("--read", "any"),
     "one": ("--replication", "quorum", "--read", "one", "--write", "one"),
-    "quorum": ("--replication", "quorum"),
+    "quorum": ("--replication", "quorum", "--no-atomic"),
     "atomic": ("--replication", "quorum", "--atomic"),
 }
 # Keyspaces like `quorate`, by the ttl in seconds of what is put into them.

@@ -71,13 +71,15 @@ struct Policy {
   // For quorum keyspaces: how many owners must answer a read (R) and store a write (W).
   QuorumSize read_quorum = QuorumSize::kDefault;
   QuorumSize write_quorum = QuorumSize::kDefault;
-  bool atomic = false;              // quorum keyspaces: each key is a linearizable register
+  // For quorum keyspaces: each key is a linearizable register. If it is unset, a new keyspace is
+  // atomic where R = W and the other settings allow it. Results show false as unset.
+  std::optional<bool> atomic{};
   uint32_t staleness_bound_ms = 0;  // maximum staleness with read = kBounded; default 5000
   OnPartition on_partition = OnPartition::kDefault;  // quorum keyspaces: default strict
   Conflict conflict = Conflict::kDefault;            // quorum keyspaces: default lww; fixed
   // The ttl of writes that set none; at most kTtlMax. A change affects only later writes. It
-  // excludes `atomic` and kSiblings. Unset means no ttl, except in Client::AlterKeyspace, where
-  // unset keeps the current one and kNeverExpires removes it.
+  // excludes kSiblings. Unset means no ttl, except in Client::AlterKeyspace, where unset keeps the
+  // current one and kNeverExpires removes it.
   std::optional<std::chrono::milliseconds> ttl{};
   // How long each replica of a raft keyspace retains changes for resuming watches: 1 s to kTtlMax.
   // Each write is stored twice for that time. Unset means off, except in Client::AlterKeyspace,

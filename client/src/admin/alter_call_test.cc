@@ -187,7 +187,7 @@ TEST_F(AlterCallTest, WhatOthersAlterMeanwhileStays) {
     if (sent_.empty()) {
       state_.set_epoch(4);
       state_.mutable_keyspaces(0)->set_policy_epoch(6);
-      state_.mutable_keyspaces(0)->mutable_policy()->set_atomic(false);
+      state_.mutable_keyspaces(0)->mutable_policy()->clear_atomic();
     }
     return judge(address, request);
   };
@@ -205,7 +205,7 @@ TEST_F(AlterCallTest, AChangeUnderWayIsWhatTheNextOneBeginsFrom) {
   auto* const change = state_.mutable_keyspaces(0)->mutable_change();
   *change->mutable_from() = AllTurned();
   *change->mutable_to() = AllTurned();
-  change->mutable_to()->set_atomic(false);
+  change->mutable_to()->clear_atomic();
   EXPECT_TRUE(Alter({.value_bytes_max = 4096}).ok());
   EXPECT_EQ(Differing(change->to(), sent_.back().policy()),
             (std::set<std::string>{"value_bytes_max"}));

@@ -143,7 +143,7 @@ PolicyExplanation ExplainQuorum(const Policy& policy) {
   if (policy.conflict == Conflict::kSiblings) {
     out.write_cost = "one fsync on an owner, then " + out.write_cost;
   }
-  if (policy.atomic) {
+  if (policy.atomic == true) {
     out.read_cost += ", a second one when they differ";
     out.write_cost = fmt::format("one round trip to {} for the last version, then {}",
                                  Owners(read, replicas), out.write_cost);

@@ -52,7 +52,7 @@ std::vector<std::pair<uint64_t, std::string>> PromisesOf(const Policy& policy) {
   const ReadMode mode = policy.read == ReadMode::kDefault ? ReadMode::kLinearizable : policy.read;
   const bool fsync = policy.durability != Durability::kBuffered;
   const bool newest = ReadsSeeAllWrites(policy);
-  const bool linearizable = quorum ? policy.atomic : mode == ReadMode::kLinearizable;
+  const bool linearizable = quorum ? policy.atomic == true : mode == ReadMode::kLinearizable;
   const uint32_t bound =
       policy.staleness_bound_ms == 0 ? kStalenessBoundMsDefault : policy.staleness_bound_ms;
   const bool any_owner = !quorum && !linearizable;

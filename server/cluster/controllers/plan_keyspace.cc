@@ -153,6 +153,7 @@ absl::StatusOr<std::optional<internal::v1::ClusterCommand>> PlanCreation(const C
                                                                          MonotonicTime now,
                                                                          kv::v1::Keyspace wanted) {
   const auto& state = view.state();
+  RETURN_IF_ERROR(CheckKnownAtLevel(wanted.policy(), view.feature_level()));
   // The policy of an older backup.
   if (wanted.restoring() && view.feature_level() >= kSafeDefaultsFrom &&
       HasUnchosenLease(wanted.policy())) {

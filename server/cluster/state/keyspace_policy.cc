@@ -47,14 +47,15 @@ absl::Status CheckQuorumKeyspace(const KeyspacePolicy& policy) {
   if (policy.atomic() && (read + write <= replicas || 2 * write <= replicas)) {
     return InvalidField(
         "policy.atomic",
-        fmt::format("needs every read and write quorum to overlap the last write: read_quorum {} "
-                    "and write_quorum {} of {} replicas do not; use quorum for both",
-                    read, write, replicas));
+        fmt::format(
+            "needs every read and write quorum to overlap the last write: read_quorum {} "
+            "and write_quorum {} of {} replicas do not; use quorum for both, or --no-atomic",
+            read, write, replicas));
   }
   if (policy.atomic() && IsSloppy(policy)) {
     return InvalidField("policy.atomic",
                         "needs on_partition = strict: sloppy quorums on two sides of a network "
-                        "partition do not overlap");
+                        "partition do not overlap; add --no-atomic");
   }
   if (KeepsSiblings(policy) && policy.value_bytes_max() > kSiblingValueBytesMax) {
     return InvalidField("policy.value_bytes_max",
@@ -70,7 +71,7 @@ absl::Status CheckQuorumKeyspace(const KeyspacePolicy& policy) {
     return InvalidField("policy.durability",
                         policy.atomic()
                             ? "atomic needs fsync: an owner that lost power may not know "
-                              "the last version any more"
+                              "the last version any more; add --no-atomic"
                             : "conflict = siblings needs fsync: an owner that lost power "
                               "might give two writes the same id");
   }
@@ -212,7 +213,22 @@ absl::StatusOr<KeyspacePolicy> CompleteRequestedPolicy(const KeyspacePolicy& ask
   if (has_safe_defaults && HasUnchosenLease(policy)) {
     policy.set_lease(kv::v1::LEASE_USE_OFF);
   }
+  // With R > W, atomic writes would need more owners than were asked for. With R < W, reads would.
+  if (has_safe_defaults && !asked.has_atomic() &&
+      FewestOwnersIn(policy.read_quorum(), policy) ==
+          FewestOwnersIn(policy.write_quorum(), policy)) {
+    KeyspacePolicy atomic = policy;
+    atomic.set_atomic(true);
+    policy = CompletePolicy(atomic).value_or(policy);
+  }
+  RETURN_IF_ERROR(CheckKnownAtLevel(policy, feature_level));
   return policy;
+}
+
+absl::Status CheckKnownAtLevel(const KeyspacePolicy& policy, uint32_t feature_level) {
+  return policy.atomic() && policy.ttl_ms() != 0 && feature_level < kSafeDefaultsFrom
+             ? InvalidField("policy.ttl_ms", "can be used with atomic once all nodes are upgraded")
+             : absl::OkStatus();
 }
 
 absl::StatusOr<KeyspacePolicy> CompletePolicy(const KeyspacePolicy& asked) {
@@ -242,16 +258,12 @@ absl::Status CheckTtl(std::string_view field, uint64_t ttl_ms, const KeyspacePol
     return InvalidField(std::string(field),
                         fmt::format("must be at most {} (100 years), not {}", kTtlMsMax, ttl_ms));
   }
-  if (ttl_ms == 0 || (!policy.atomic() && !KeepsSiblings(policy))) {
+  if (ttl_ms == 0 || !KeepsSiblings(policy)) {
     return absl::OkStatus();
   }
   return InvalidField(std::string(field),
-                      policy.atomic()
-                          ? "a ttl cannot be used with atomic: clock skew could bring back a value "
-                            "that was read as expired; use replication = raft"
-                          : "a ttl cannot be used with conflict = siblings, whose values are "
-                            "stored as one; use lww, "
-                            "or replication = raft");
+                      "a ttl cannot be used with conflict = siblings, whose values are stored as "
+                      "one; use lww, or replication = raft");
 }
 
 bool IsQuorum(const kv::v1::Keyspace& keyspace) {
@@ -315,7 +327,8 @@ KeyspacePolicy StricterOf(const KeyspacePolicy& a, const KeyspacePolicy& b) {
       setting.Set(setting.GetOrDefault(a), &policy);
     }
   }
-  if (policy.atomic()) {
+  // Atomic once excluded a ttl. This is the one case that logs of that time can hold.
+  if (a.atomic() && a.ttl_ms() == 0 && !b.atomic()) {
     policy.clear_ttl_ms();
   }
   // Read modes have no total order.

@@ -22,7 +22,8 @@ inline constexpr size_t kKeyspaceNameBytesMax = 64;
 
 // Like CompletePolicy, for a client's request. An unknown setting, which a newer client may send,
 // fails with NOT_AVAILABLE_YET instead of being ignored. The defaults are those of the cluster's
-// `feature_level`: from kSafeDefaultsFrom, leases are off.
+// `feature_level`: from kSafeDefaultsFrom, leases are off, and a quorum keyspace with R = W is
+// atomic if its other settings allow that.
 [[nodiscard]] absl::StatusOr<kv::v1::KeyspacePolicy> CompleteRequestedPolicy(
     const kv::v1::KeyspacePolicy& asked, uint32_t feature_level);
 
@@ -31,6 +32,10 @@ inline constexpr size_t kKeyspaceNameBytesMax = 64;
 // weakens a setting silently.
 [[nodiscard]] absl::StatusOr<kv::v1::KeyspacePolicy> CompletePolicy(
     const kv::v1::KeyspacePolicy& asked);
+
+// Fails if nodes of `feature_level` would refuse the complete policy when they apply it.
+[[nodiscard]] absl::Status CheckKnownAtLevel(const kv::v1::KeyspacePolicy& policy,
+                                             uint32_t feature_level);
 
 // Returns INVALID_FIELD if the policy does not allow this ttl, on a write or as its default.
 [[nodiscard]] absl::Status CheckTtl(std::string_view field, uint64_t ttl_ms,

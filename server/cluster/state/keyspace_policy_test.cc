@@ -240,5 +240,29 @@ TEST(KeyspacePolicyTest, ARequestGetsALeaseOnlyByAskingForIt) {
   EXPECT_FALSE(HasUnchosenLease(*CompletePolicy(chosen)));
 }
 
+TEST(KeyspacePolicyTest, AQuorumKeyspaceIsAtomicUnlessItsSettingsOrItsClusterRuleThatOut) {
+  KeyspacePolicy asked;
+  asked.set_replication(kv::v1::REPLICATION_QUORUM);
+  asked.set_ttl_ms(1000);
+  const KeyspacePolicy atomic = CompleteRequestedPolicy(asked, kSafeDefaultsFrom).value();
+  EXPECT_TRUE(atomic.atomic());
+  EXPECT_FALSE(CompleteRequestedPolicy(asked, kSafeDefaultsFrom - 1)->atomic());
+  EXPECT_FALSE(CompleteRequestedPolicy(atomic, kSafeDefaultsFrom - 1).ok());
+  EXPECT_FALSE(CompletePolicy(asked)->atomic()) << "old commands keep their defaults";
+  for (const auto& [name, value] : std::vector<std::pair<std::string, uint64_t>>{
+           {"atomic", 0},
+           {"read_quorum", kv::v1::QUORUM_SIZE_ALL},
+           {"write_quorum", kv::v1::QUORUM_SIZE_ONE},
+           {"durability", kv::v1::DURABILITY_BUFFERED},
+           {"on_partition", kv::v1::ON_PARTITION_SLOPPY}}) {
+    KeyspacePolicy other = asked;
+    KeyspaceSettingNamed(name).Set(value, &other);
+    const KeyspacePolicy plain = CompleteRequestedPolicy(other, kSafeDefaultsFrom).value();
+    EXPECT_FALSE(plain.has_atomic()) << name;
+    EXPECT_EQ(StricterOf(atomic, plain).ttl_ms(), 1000U) << name;
+    EXPECT_EQ(StricterOf(plain, atomic).ttl_ms(), 1000U) << name;
+  }
+}
+
 }  // namespace
 }  // namespace quorate

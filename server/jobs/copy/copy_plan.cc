@@ -89,7 +89,8 @@ uint64_t DiskBytesOf(const Keyspace& keyspace, const NodeConditions& nodes) {
 }
 
 absl::StatusOr<KeyspacePolicy> PolicyAfterCopy(KeyspacePolicy policy,
-                                               const kv::v1::RepartitionKeyspaceRequest& request) {
+                                               const kv::v1::RepartitionKeyspaceRequest& request,
+                                               uint32_t feature_level) {
   KeyspacePolicy asked;
   asked.set_partitions(request.partitions());
   asked.set_replication(request.replication());
@@ -118,7 +119,7 @@ absl::StatusOr<KeyspacePolicy> PolicyAfterCopy(KeyspacePolicy policy,
         "replicas",
         fmt::format("are {}, and raft needs 1, 3, 5 or 7: add --replicas", policy.replicas()));
   }
-  return CompletePolicy(policy);
+  return becomes_quorum ? CompleteRequestedPolicy(policy, feature_level) : CompletePolicy(policy);
 }
 
 absl::StatusOr<internal::v1::ClusterCommand> PlanCopy(const ClusterView& view,

@@ -24,7 +24,8 @@ namespace quorate {
 
 // Returns the complete policy that the request asks for.
 [[nodiscard]] absl::StatusOr<kv::v1::KeyspacePolicy> PolicyAfterCopy(
-    kv::v1::KeyspacePolicy policy, const kv::v1::RepartitionKeyspaceRequest& request);
+    kv::v1::KeyspacePolicy policy, const kv::v1::RepartitionKeyspaceRequest& request,
+    uint32_t feature_level);
 
 // Returns the command that begins a copy to the complete policy `to`, or begins it again. Fails if
 // one copy cannot reach that policy, or a node lacks the disk space.

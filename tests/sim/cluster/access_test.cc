@@ -210,6 +210,7 @@ TEST_F(NamesTest, AKeyspaceIsFullByOneCopyUntilKeysAreDeletedWhoeverLeads) {
 TEST_F(NamesTest, WhatHasExpiredInAQuorumKeyspaceDoesNotCount) {
   client::Policy policy;
   policy.replication = client::Replication::kQuorum;
+  policy.atomic = false;
   policy.partitions = 2;
   policy.ttl = std::chrono::seconds(10);
   ASSERT_TRUE(Await<client::CreateKeyspaceResult>([&](auto done) {

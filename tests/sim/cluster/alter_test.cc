@@ -36,6 +36,7 @@ class AlterTest : public testing::Test, protected WholeNodes {
     client::Policy policy;
     policy.replication = replication;
     policy.partitions = partitions;
+    policy.atomic = false;
     return policy;
   }
   client::AlterKeyspaceResult Alter(uint64_t policy_epoch = 0) {

@@ -143,9 +143,10 @@ TEST_F(BalanceTest, ARaftPartitionMovesWithinTheByteRate) {
 
 TEST_F(BalanceTest, AQuorumPartitionMovesWithinTheByteRate) {
   cluster_.replication().snapshot_bytes_per_second = 128 << 10;
-  ASSERT_TRUE(FoundCluster(&scheduler_, &cluster_, &client_, "t",
-                           {.replication = client::Replication::kQuorum, .partitions = 1})
-                  .ok());
+  ASSERT_TRUE(
+      FoundCluster(&scheduler_, &cluster_, &client_, "t",
+                   {.replication = client::Replication::kQuorum, .partitions = 1, .atomic = false})
+          .ok());
   EXPECT_GT(TimeOfAMove(), std::chrono::seconds(15));
 }
 
@@ -188,7 +189,7 @@ TEST_F(BalanceTest, WhatIfEqualsWhatHappens) {
       {"any", {.read = client::ReadMode::kAny}},
       {"session", {.read = client::ReadMode::kSession}},
       {"bounded", {.read = client::ReadMode::kBounded}},
-      {"quorum", {.replication = kQuorum}},
+      {"quorum", {.replication = kQuorum, .atomic = false}},
       {"read-one",
        {.replication = kQuorum, .read_quorum = QuorumSize::kOne, .write_quorum = QuorumSize::kAll}},
       {"atomic", {.replication = kQuorum, .read_quorum = QuorumSize::kAll, .atomic = true}},

@@ -26,6 +26,7 @@ class ConflictTest : public testing::Test, protected WholeNodes {
     Found("first", 1);
     client::Policy policy;
     policy.replication = client::Replication::kQuorum;
+    policy.atomic = false;
     policy.partitions = 2;
     policy.conflict = conflict;
     const auto created = Await<client::CreateKeyspaceResult>(

@@ -37,7 +37,8 @@ class DeletedKeysScanTest : public testing::Test, protected WholeNodes {
 TEST_F(DeletedKeysScanTest, AScanWithLittleTimeGetsBehindThem) {
   const auto created = Await<client::CreateKeyspaceResult>([&](auto done) {
     client_.core().CreateKeyspace(
-        "jobs", {.replication = client::Replication::kQuorum, .partitions = 2}, {}, done);
+        "jobs", {.replication = client::Replication::kQuorum, .partitions = 2, .atomic = false}, {},
+        done);
   });
   ASSERT_TRUE(created.ok()) << created.status;
   scheduler_.RunFor(std::chrono::seconds(2));

@@ -89,7 +89,8 @@ class Disaster {
         link, *context_.cluster, situation.keyspace,
         {.replication = situation.replication,
          .partitions = 2,
-         .write_quorum = is_quorum ? client::QuorumSize::kAll : client::QuorumSize::kDefault});
+         .write_quorum = is_quorum ? client::QuorumSize::kAll : client::QuorumSize::kDefault,
+         .atomic = false});
     for (size_t i = 0; i < kMarkers && status.ok(); ++i) {
       // An owner may not have heard of the keyspace yet.
       for (int tries = 0; tries == 0 || (!status.ok() && tries < 3); ++tries) {

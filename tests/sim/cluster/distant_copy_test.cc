@@ -24,7 +24,7 @@ class DistantCopyTest : public ::testing::Test, protected RegionalNodes {
   }
   uint64_t IdOn(uint32_t machine) { return cluster_.node(machine)->identity().node_id.value(); }
   void BeginMove(client::Replication replication) {
-    client::Policy policy{.replication = replication, .partitions = 1};
+    client::Policy policy{.replication = replication, .partitions = 1, .atomic = false};
     policy.replicas = 1;
     Create("t", policy);
     WriteKeys("t", records_, value_);

@@ -21,7 +21,7 @@ class FillingDiskTest : public ::testing::TestWithParam<client::Replication>,
     for (uint32_t machine = 1; machine <= 3; ++machine) {
       Disk(machine).SetSize(kDiskBytes);
     }
-    FoundWith({.replication = GetParam(), .replicas = 3, .partitions = 4});
+    FoundWith({.replication = GetParam(), .replicas = 3, .partitions = 4, .atomic = false});
     CreateKeyspace("config", 1);
     WriteKeys("config", 4, "v");
     scheduler_.RunFor(5 * kSecond);

@@ -19,7 +19,7 @@ class OverloadTest : public ::testing::TestWithParam<client::Replication>, prote
   static constexpr int kCapacity = 250;  // puts a second
 
   OverloadTest() : OperatedNodes(/*seed=*/70, /*nodes=*/3) {
-    FoundWith({.replication = GetParam(), .replicas = 3, .partitions = 4});
+    FoundWith({.replication = GetParam(), .replicas = 3, .partitions = 4, .atomic = false});
     CreateKeyspace("small", 2);
     scheduler_.RunFor(5 * kSecond);
     cluster_.SetByteCost(std::chrono::nanoseconds(500));

@@ -20,6 +20,7 @@ class PurgeTest : public testing::TestWithParam<client::Conflict>, protected Who
     Found("first", 1);
     client::Policy policy;
     policy.replication = client::Replication::kQuorum;
+    policy.atomic = false;
     policy.partitions = 2;
     policy.conflict = GetParam();
     const auto created = Await<client::CreateKeyspaceResult>(

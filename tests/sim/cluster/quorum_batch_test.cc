@@ -19,7 +19,8 @@ class QuorumBatchTest : public testing::Test, protected WholeNodes {
 TEST_F(QuorumBatchTest, a_read_that_is_asked_for_again_sees_nothing_of_what_comes_after_it) {
   const auto created = Await<client::CreateKeyspaceResult>([&](auto done) {
     client_.core().CreateKeyspace(
-        "large", {.replication = client::Replication::kQuorum, .partitions = 2}, {}, done);
+        "large", {.replication = client::Replication::kQuorum, .partitions = 2, .atomic = false},
+        {}, done);
   });
   ASSERT_TRUE(created.ok()) << created.status;
   scheduler_.RunFor(std::chrono::seconds(2));

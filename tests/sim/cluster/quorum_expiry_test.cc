@@ -26,6 +26,7 @@ class QuorumExpiryTest : public testing::Test, protected ExpiringNodes {
   void Begin(client::Policy policy = {}) {
     policy.replication = client::Replication::kQuorum;
     policy.partitions = 1;
+    policy.atomic = policy.atomic.value_or(false);
     FoundWith(policy);
     spare_ = Spare();
     owners_ = {1, 2, 3, 4};
@@ -168,6 +169,27 @@ TEST_F(QuorumExpiryTest, AFastClockRemovesNothingForOthers) {
     cluster_.machine(machine).clock().JumpWall(-hours(1));
   }
   EXPECT_GE(Stored(), 3u);
+}
+
+// The value's stamp is below the purge floor long before it expires.
+TEST_F(QuorumExpiryTest, AnAtomicExpiryIgnoresAFastClockIsFinalAndIsPurged) {
+  Begin({.atomic = true});
+  const MonotonicTime sent = PutFor("k", seconds(60));
+  ASSERT_TRUE(Await<client::WriteResult>([&](auto done) {
+                client_.core().Delete(kExpiring, "other", {}, done);
+              }).ok());
+  cluster_.machine(owners_[0]).clock().JumpWall(hours(1));
+  EXPECT_TRUE(GetAt(owners_[0]).ok());
+  cluster_.machine(owners_[0]).clock().JumpWall(-hours(1));
+  scheduler_.RunUntil(sent + seconds(61));
+  EXPECT_TRUE(Hidden(owners_[0]));
+  cluster_.machine(owners_[1]).clock().JumpWall(-hours(1));
+  EXPECT_TRUE(Hidden(owners_[1]));
+  cluster_.machine(owners_[1]).clock().JumpWall(hours(1));
+  for (int i = 0; i < 60 && Stored() > 0; ++i) {
+    scheduler_.RunFor(seconds(2));
+  }
+  EXPECT_EQ(Stored(), 0u);
 }
 
 TEST_F(QuorumExpiryTest, ExpiredValuesArePurgedFromAllOwnersAndNoOthers) {

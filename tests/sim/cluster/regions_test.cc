@@ -24,6 +24,7 @@ class RegionsTest : public testing::Test, protected RegionalNodes {
                   .partitions = 8,
                   .read_quorum = size,
                   .write_quorum = size,
+                  .atomic = false,
                   .conflict = conflict});
   }
   template <class Request>

@@ -41,7 +41,8 @@ Policy WithQuorums(int read, int write) {
   return {.replication = client::Replication::kQuorum,
           .partitions = 4,
           .read_quorum = static_cast<QuorumSize>(read),
-          .write_quorum = static_cast<QuorumSize>(write)};
+          .write_quorum = static_cast<QuorumSize>(write),
+          .atomic = false};
 }
 Policy WithAnyReads() { return {.partitions = 4, .read = client::ReadMode::kAny}; }
 

@@ -199,6 +199,7 @@ TEST_F(SloppyTest, LeavingItWaitsForWhatIsKeptForOthers) {
   Start(owners_[0]);
   client::Policy strict;
   strict.replication = client::Replication::kQuorum;
+  strict.atomic = false;
   strict.partitions = 1;
   strict.on_partition = client::OnPartition::kStrict;
   const auto altered = Await<client::AlterKeyspaceResult>(

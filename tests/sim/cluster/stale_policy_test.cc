@@ -33,6 +33,7 @@ class StalePolicyTest : public testing::Test, protected ExpiringNodes {
     ASSERT_TRUE(dropped.ok()) << dropped.status;
     client::Policy policy{.replicas = 3, .partitions = 1};
     policy.replication = client::Replication::kQuorum;
+    policy.atomic = false;
     const auto created = Await<client::CreateKeyspaceResult>(
         [&](auto done) { admin_.core().CreateKeyspace(kExpiring, policy, {}, done); });
     ASSERT_TRUE(created.ok()) << created.status;

@@ -106,7 +106,7 @@ absl::Status PrepareAvailability(const WorkloadContext& context, kvctl::ClusterL
       {kServedRaft, {.partitions = 4}},
       {kServedOther, {.partitions = 1}},
       {kOverloaded, {.partitions = 1}},
-      {kServedQuorum, {.replication = kQuorum, .partitions = 1}},
+      {kServedQuorum, {.replication = kQuorum, .partitions = 1, .atomic = false}},
       {kServedSloppy,
        {.replication = kQuorum,
         .partitions = 2,

@@ -81,6 +81,7 @@ absl::Status HandoffWorkload::Begin(const Operation& operation) {
 void HandoffWorkload::CreateKeyspace() {
   client::Policy policy;
   policy.replication = client::Replication::kQuorum;
+  policy.atomic = false;
   policy.partitions = 2;
   policy.replicas = 3;
   if (sloppy()) {

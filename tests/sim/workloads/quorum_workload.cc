@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <array>
+#include <optional>
 
 #include "tests/sim/checkers/hot_keys.h"
 #include "tests/sim/cluster/plan_words.h"
@@ -35,7 +36,8 @@ std::vector<Operation> DrawQuorum(const WorkloadMix& mix, SeededRandom random) {
     // Not the names of `register`: in a run's history they would be the same registers.
     const std::string key = "atomic/" + hot.Pick(random);
     const uint64_t pick = UniformBelow(random, 100);
-    words->insert(words->end(), {pick < 48 ? "read" : pick < 92 ? "write" : "delete", key});
+    const char* const read = words->empty() && pick < 16 ? "scan" : "read";
+    words->insert(words->end(), {pick < 48 ? read : pick < 92 ? "write" : "delete", key});
     if (pick >= 48 && pick < 92) {
       words->push_back(fmt::format("v{}", ++values));
     }
@@ -67,6 +69,10 @@ absl::Status QuorumWorkload::Begin(const Operation& operation) {
   if (operation.words.front() == "alter") {
     return Alter(operation);
   }
+  if (created_ && operation.words.front() == "scan" && operation.words.size() == 2) {
+    Scan(operation.words[1], operation.timeout);
+    return absl::OkStatus();
+  }
   if (created_) {
     return RegisterWorkload::Begin(operation);
   }
@@ -75,6 +81,28 @@ absl::Status QuorumWorkload::Begin(const Operation& operation) {
     CreateKeyspace();
   }
   return absl::OkStatus();
+}
+
+void QuorumWorkload::Scan(const std::string& key, Duration timeout) {
+  // Each scan is a process of its own, far above those of the other operations.
+  constexpr uint64_t kScanProcessesFrom = 1'000'000;
+  const size_t entry = history_.Invoke(kScanProcessesFrom + ++scans_begun_, key, HistoryOp::kRead,
+                                       std::nullopt, std::nullopt, Now());
+  ++scans_open_;
+  creator_->core().Scan(context_.keyspace, {.begin = key, .end = key + '\0'}, {.timeout = timeout},
+                        [this, entry](const client::ScanPage& page) {
+                          --scans_open_;
+                          if (page.ok() && !page.entries.empty()) {
+                            history_.Ok(entry, std::optional(page.entries.front().value), Now());
+                          } else if (page.ok() && page.next_page_token.empty()) {
+                            history_.Ok(entry, std::optional<std::string>(), Now());
+                          } else {
+                            history_.Fail(entry, Now());
+                          }
+                          if (traced()) {
+                            Trace("by a scan: " + Describe(history_.entries()[entry]));
+                          }
+                        });
 }
 
 client::Policy QuorumWorkload::PolicyWith(uint64_t read, uint64_t write) const {

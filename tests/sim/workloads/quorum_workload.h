@@ -2,6 +2,7 @@
 // and whose keys are linearizable registers all the same (atomic).
 //
 //   read K · write K V · delete K · batch STEP STEP…, each step one of these
+//   scan K: a read by a scan of the range that holds only K
 //   alter R W: the keyspace's quorums, while it serves
 //
 // It makes the keyspace itself, and passes operations over until that is there.
@@ -27,7 +28,9 @@ class QuorumWorkload final : public RegisterWorkload {
   explicit QuorumWorkload(const WorkloadContext& context);
 
   absl::Status Begin(const Operation& operation) override;
-  [[nodiscard]] bool Idle() const override { return !creating_ && RegisterWorkload::Idle(); }
+  [[nodiscard]] bool Idle() const override {
+    return !creating_ && scans_open_ == 0 && RegisterWorkload::Idle();
+  }
   void Count(std::map<std::string, uint64_t>* counts) const override;
 
  private:
@@ -35,12 +38,15 @@ class QuorumWorkload final : public RegisterWorkload {
   // 0: the default.
   [[nodiscard]] client::Policy PolicyWith(uint64_t read, uint64_t write) const;
   absl::Status Alter(const Operation& operation);
+  void Scan(const std::string& key, Duration timeout);
 
   bool creating_ = false;
   bool created_ = false;
   bool changing_ = false;  // the policy was changed once
   uint64_t policies_begun_ = 0;
   uint64_t policies_through_ = 0;
+  uint64_t scans_begun_ = 0;
+  uint64_t scans_open_ = 0;
   std::unique_ptr<SimClient> creator_;
 };
 

@@ -86,6 +86,7 @@ std::vector<Operation> DrawRegions(const WorkloadMix& mix, SeededRandom random) 
 absl::Status PrepareRegions(const WorkloadContext& context, kvctl::ClusterLink& link) {
   const auto create = [&link](const char* name, client::Policy policy) {
     policy.replication = client::Replication::kQuorum;
+    policy.atomic = false;
     policy.partitions = 2;
     return link
         .Wait<client::CreateKeyspaceResult>([&](auto done) {

@@ -271,6 +271,7 @@ void RivalsWorkload::Ask(const ClusterWish& wish, SimClient* rival, Duration tim
     case WishKind::kCreate:
       policy.replication = wish.quorum ? client::Replication::kQuorum : client::Replication::kRaft;
       policy.replicas = wish.replicas;
+      policy.atomic = false;
       policy.partitions = 2;
       return core.CreateKeyspace(
           wish.keyspace, policy, options,

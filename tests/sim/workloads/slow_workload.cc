@@ -367,7 +367,7 @@ void SlowWorkload::Compare(const Figures& before, const Figures& now) {
     const auto was = before.entries.find(entries->first);
     const uint64_t written = entries->second - (was == before.entries.end() ? 0 : was->second);
     // A read of an atomic one may have to give owners what others have.
-    const uint64_t causes = place.writes + (place.policy.atomic ? place.reads : 0);
+    const uint64_t causes = place.writes + (place.policy.atomic == true ? place.reads : 0);
     if (written > causes * place.policy.replicas) {
       Blame(fmt::format("{} writes of {} made {} log entries at {} owners each", place.writes,
                         entries->first, written, place.policy.replicas));

@@ -319,7 +319,8 @@ void AddKeyspaceAlterCommand(Command& keyspace) {
       {"kvctl keyspace alter orders --partitions 64 --wait",
        "copy it into more partitions, online"},
       {"kvctl keyspace alter users --home us", "move its leaders to another of its regions"},
-      {"kvctl keyspace alter carts --on-partition sloppy", "accept writes on any live node"},
+      {"kvctl keyspace alter carts --on-partition sloppy --no-atomic",
+       "accept writes on any live node"},
       {"kvctl keyspace alter sessions --ttl never", "later writes never expire; earlier ones do"}};
 }
 

@@ -68,8 +68,11 @@ absl::Status RunKeyspaceCreate(Context& context, client::Client* client,
   ASSIGN_OR_RETURN(const auto knobs, AsUsage(KnobsOf(flags.policy)));
   kv::v1::KeyspacePolicy regions;
   RETURN_IF_ERROR(ApplyRegionFlags(flags.regions, 0, &regions));
-  const client::Policy policy = client::Altered(client::PolicyOf(regions), knobs);
+  client::Policy policy = client::Altered(client::PolicyOf(regions), knobs);
   if (AsksForLinearizable(context, flags.policy)) {
+    if (policy.replication == client::Replication::kQuorum) {
+      policy.atomic = policy.atomic.value_or(true);  // the node refuses settings that rule it out
+    }
     RETURN_IF_ERROR(CheckLinearizable(policy));
   }
   const auto result =

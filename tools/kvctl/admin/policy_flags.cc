@@ -126,7 +126,7 @@ bool AsksForLinearizable(const Context& context, const PolicyFlags& flags) {
 }
 
 absl::Status CheckLinearizable(const client::Policy& policy) {
-  return policy.replication != client::Replication::kQuorum || policy.atomic
+  return policy.replication != client::Replication::kQuorum || policy.atomic == true
              ? absl::OkStatus()
              : CommandError(
                    kExitRefused, ReasonName(client::Reason::kInvalidArgument),

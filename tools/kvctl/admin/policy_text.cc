@@ -216,9 +216,9 @@ Table KeyspaceTable(const std::vector<client::KeyspaceInfo>& keyspaces) {
   for (const auto& keyspace : keyspaces) {
     const client::Policy& policy = keyspace.policy;
     const bool quorum = policy.replication == client::Replication::kQuorum;
-    const std::string_view read = quorum && policy.atomic ? "linearizable"
-                                  : quorum                ? NameOf(policy.read_quorum)
-                                                          : NameOf(policy.read);
+    const std::string_view read = quorum && policy.atomic == true ? "linearizable"
+                                  : quorum                        ? NameOf(policy.read_quorum)
+                                                                  : NameOf(policy.read);
     std::vector<std::string> row = {keyspace.name,
                                     std::string(NameOf(policy.replication)),
                                     fmt::to_string(policy.replicas),

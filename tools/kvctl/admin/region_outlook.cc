@@ -56,7 +56,7 @@ std::pair<double, double> LatenciesMs(const Policy& policy, const std::string& r
           client::OwnersIn(size == QuorumSize::kEach ? QuorumSize::kAll : size, policy));
     };
     const double read = time(policy.read_quorum);
-    return {read, time(policy.write_quorum) + (policy.atomic ? read : 0)};
+    return {read, time(policy.write_quorum) + (policy.atomic == true ? read : 0)};
   }
   const double write = to_home + NthNearestMs(round_trips, regions.front().name, regions,
                                               (client::ReplicasOf(policy) / 2) + 1);
@@ -91,8 +91,8 @@ RegionLoss LossOf(const Policy& policy, uint32_t lost) {
     return {left < write && policy.read != ReadMode::kAny, left < write, lost >= write};
   }
   const bool lacks_readers = left < client::OwnersIn(policy.read_quorum, policy);
-  return {lacks_readers || (policy.atomic && left < write),
-          left < write || (policy.atomic && lacks_readers), lost >= write};
+  return {lacks_readers || (policy.atomic == true && left < write),
+          left < write || (policy.atomic == true && lacks_readers), lost >= write};
 }
 
 std::string LossText(const Json& outlook) {

@@ -374,9 +374,9 @@ Behaviour::Latency WriteLatency(const Samples& samples, const Policy& policy, do
   Distribution latencies;
   for (const RequestSample& write : samples.writes) {
     // An atomic write first reads the version.
-    const double first_round = policy.atomic == present.atomic ? 0
-                               : policy.atomic                 ? read_ms
-                                                               : -Ms(write.sent_us());
+    const double first_round = policy.atomic.value_or(false) == present.atomic.value_or(false) ? 0
+                               : policy.atomic == true ? read_ms
+                                                       : -Ms(write.sent_us());
     if (samples.IsIn(write.node_id(), samples.region)) {
       latencies.Add(AcknowledgedMs(write, samples, policy) + first_round, write.weight());
     }

@@ -31,9 +31,9 @@ std::string FlagsOf(const Policy& policy, const Policy& present) {
     };
     flags =
         fmt::format("--read {} --write {}{}", name(policy.read_quorum), name(policy.write_quorum),
-                    policy.atomic    ? " --atomic"
-                    : present.atomic ? " --no-atomic"
-                                     : "");
+                    policy.atomic == true    ? " --atomic"
+                    : present.atomic == true ? " --no-atomic"
+                                             : "");
   } else {
     const bool names_lease = policy.lease != present.lease;
     flags = fmt::format("--read {}{}", NameOf(policy.read),
@@ -63,7 +63,7 @@ std::vector<Policy> AlternativesTo(const Policy& present) {
     const Policy atomic = client::Altered(
         present,
         {.read_quorum = QuorumSize::kQuorum, .write_quorum = QuorumSize::kQuorum, .atomic = true});
-    if (client::ReadsSeeAllWrites(atomic) && !has_siblings && !present.ttl) {
+    if (client::ReadsSeeAllWrites(atomic) && !has_siblings) {
       all.push_back(atomic);
     }
   } else {
@@ -75,7 +75,7 @@ std::vector<Policy> AlternativesTo(const Policy& present) {
     }
   }
   for (const Policy& policy : std::vector(all)) {
-    if (policy.durability != Durability::kBuffered && !policy.atomic && !has_siblings) {
+    if (policy.durability != Durability::kBuffered && policy.atomic != true && !has_siblings) {
       all.push_back(client::Altered(policy, {.durability = Durability::kBuffered}));
     }
   }
@@ -141,7 +141,7 @@ Tuning Tune(const Samples& samples, const TuningGoals& goals) {
   const auto is_out = [&](const TunedSetting& each) {
     const Policy& policy = each.policy;
     const bool is_weaker =
-        (present.atomic && !policy.atomic) ||
+        (present.atomic == true && policy.atomic != true) ||
         (present.lease == client::LeaseUse::kOff && policy.lease == client::LeaseUse::kOn) ||
         client::OwnersIn(policy.write_quorum, policy) <
             client::OwnersIn(present.write_quorum, present);
