@@ -209,6 +209,7 @@ NodeStatus NodeStatusOf(const kv::v1::GetNodeStatusResponse& status) {
   out.slow_reason = status.slow_reason();
   out.overloaded_queue = status.overloaded_queue();
   out.memory_short = status.memory_short();
+  out.tls_files_refused = status.tls_files_refused();
   out.store_failed = status.store_failed();
   out.replicas = status.replicas();
   out.leaders = status.leaders();

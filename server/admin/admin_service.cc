@@ -82,6 +82,7 @@ void DescribeMetrics(const MetricsRegistry& metrics, kv::v1::GetNodeStatusRespon
   response->set_failures_total(sum("quorate_request_failures_total"));
   response->set_memory_bytes(sum("process_resident_memory_bytes"));
   response->set_memory_short(sum("quorate_memory_level") != 0);
+  response->set_tls_files_refused(sum("quorate_tls_files_refused") != 0);
   if (response->disk_bytes() == 0) {  // the disk has not been measured yet
     response->set_disk_bytes(sum("quorate_rocksdb_sst_bytes"));
   }

@@ -250,6 +250,8 @@ class NodeTest(ClusterTest):
             key.write("half written")
         wait_until(lambda: "node.key: holds no private key" in self.node.log(), PATIENCE_S, "the log tells")
         wait_until(lambda: self.certs.metric(self.node, "quorate_tls_files_refused"), PATIENCE_S, "the metric tells")
+        wait_until(lambda: "node 1 WOULD NOT START AGAIN" in self.cluster.kvctl(*self.trust, "health").output,
+                   PATIENCE_S, "health tells")
         self.assert_code(DONE, self.cluster.kvctl_again(*self.trust, "get", "k", "a"))
         self.node.stop()
         refused = self.node.run_to_end(*self.certs.node_flags())

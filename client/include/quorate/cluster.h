@@ -258,6 +258,7 @@ struct NodeStatus {
   std::string slow_reason{};       // why it has given up its leaders; empty if it is not slow
   std::string overloaded_queue{};  // where requests wait too long; empty if nowhere
   bool memory_short = false;       // it refuses writes and scans for lack of memory
+  bool tls_files_refused = false;  // they are invalid, so it would not start again
 };
 
 // kOwner is a replica of a quorum keyspace, which has no leaders.

@@ -424,6 +424,10 @@ void AddNodeFindings(const NodeStatuses& answers, size_t index, std::vector<Find
     add(Health::kDegraded, fmt::format(": its clock is {:.1f} s {} the others'", std::abs(seconds),
                                        seconds > 0 ? "ahead of" : "behind"));
   }
+  if (status.tls_files_refused) {
+    add(Health::kDegraded,
+        " WOULD NOT START AGAIN: its TLS files are invalid; tls/files_refused in its log says why");
+  }
   if (node.announced_zone) {
     add(Health::kDegraded,
         fmt::format(

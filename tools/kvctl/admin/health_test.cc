@@ -133,6 +133,12 @@ TEST_F(HealthTest, WaitsForAVoterOfTheMetaGroupThatIsBehind) {
   EXPECT_EQ(text(), "node 2: its replica of the cluster state is behind\n");
 }
 
+TEST_F(HealthTest, NamesANodeThatHasRefusedItsTlsFiles) {
+  answers_.statuses[1].node.tls_files_refused = true;
+  EXPECT_THAT(text(), HasSubstr("node 2 WOULD NOT START AGAIN: its TLS files are invalid"));
+  EXPECT_EQ(health(), Health::kDegraded);
+}
+
 TEST_F(HealthTest, ThreeNodesAreNotHealthyUntilTheClusterStateSurvivesOne) {
   answers_.state.meta.replicas = {{.node_id = 1, .incarnation = 7}};
   EXPECT_THAT(text(), HasSubstr("only one voter"));
