@@ -83,6 +83,9 @@ class RaftCore {
                                   MonotonicTime now);
   void ReportSnapshot(ReplicaId follower, std::optional<LogIndex> installed, MonotonicTime now);
   [[nodiscard]] std::optional<Lease> CurrentLease(MonotonicTime now) const;
+  [[nodiscard]] bool HasAppliedOwnTerm() const {
+    return role_state_.leads() && applies_.applied() >= term_start_;
+  }
   [[nodiscard]] RaftStatus Status() const;
 
   // ---- State.

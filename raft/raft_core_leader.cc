@@ -216,7 +216,7 @@ void RaftCore::OnRoundsAnswered() {
 }
 
 std::optional<Lease> RaftCore::CurrentLease(MonotonicTime now) const {
-  if (!role_state_.leads() || quiet() || applies_.applied() < term_start_) {
+  if (!HasAppliedOwnTerm() || quiet()) {
     return std::nullopt;
   }
   const std::optional<MonotonicTime> end = rounds_.LeaseEnd();

@@ -72,6 +72,14 @@ void RaftNode::SetRoundTrip(Duration round_trip) { core_->SetRoundTrip(round_tri
 std::optional<Lease> RaftNode::CurrentLease(MonotonicTime now) const {
   return core_->CurrentLease(now);
 }
+bool RaftNode::HasAppliedOwnTerm() const { return core_->HasAppliedOwnTerm(); }
+bool RaftNode::LearnCommit(LogIndex index, Term term) {
+  RaftLog& log = core_->log();
+  if (role() == Role::kFollower && index > log.commit() && log.Matches(index, term)) {
+    log.CommitTo(index);
+  }
+  return index <= log.commit();
+}
 Role RaftNode::role() const { return core_->role_state().role(); }
 bool RaftNode::DiskLagsBehind() const { return core_->DiskLagsBehind(); }
 Term RaftNode::term() const { return core_->role_state().term(); }

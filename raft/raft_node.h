@@ -84,6 +84,12 @@ class RaftNode {
   // Registers a linearizable read; `context` comes back in Ready::reads or Ready::reads_refused.
   // Returns kUnavailable if not the leader, and kResourceExhausted at pending_reads_max.
   absl::Status ReadIndex(uint64_t context, MonotonicTime now);
+  // Returns true if this replica leads, and has applied an entry of its term. It has then applied
+  // all that earlier leaders committed.
+  [[nodiscard]] bool HasAppliedOwnTerm() const;
+  // Tells a follower that the leader of `term` has applied the entry of that term at `index`.
+  // Returns whether it is now committed here, which it is not if the log lacks it.
+  bool LearnCommit(LogIndex index, Term term);
   // Returns true if the group has quiesced (RaftConfig::quiet_after) and needs no Tick until the
   // next call. A quiet leader holds no lease. Any request wakes the replica, as does any message
   // outside the quiescence handshake. A woken follower wakes the others.

@@ -130,17 +130,19 @@ void Node::ComposeReplicas() {
   parts.feed = std::make_unique<ChangeFeed>(options_.watches.feed_bytes_each,
                                             options_.watches.feed_bytes_max);
   parts.caches = std::make_unique<Caches>(runtime_, parts.data.get(), options_.use_table_bytes);
-  parts.host = ReplicaHost::Create(runtime_, parts.replication,
-                                   {.data = parts.data.get(),
-                                    .log = parts.log.get(),
-                                    .writer = parts.writer.get(),
-                                    .transport = parts.messenger.get(),
-                                    .cluster = parts.meta.get(),
-                                    .changes = parts.feed.get(),
-                                    .notes = &parts.write_notes,
-                                    .space = parts.space.get(),
-                                    .caches = parts.caches.get(),
-                                    .round_trips = &parts.liveness->round_trips()});
+  parts.host = ReplicaHost::Create(
+      runtime_, parts.replication,
+      {.data = parts.data.get(),
+       .log = parts.log.get(),
+       .writer = parts.writer.get(),
+       .transport = parts.messenger.get(),
+       .cluster = parts.meta.get(),
+       .changes = parts.feed.get(),
+       .notes = &parts.write_notes,
+       .space = parts.space.get(),
+       .caches = parts.caches.get(),
+       .round_trips = &parts.liveness->round_trips(),
+       .wall_clock_of = std::bind_front(&Liveness::WallClockOf, parts.liveness.get())});
   parts.meta_client =
       std::make_unique<MetaClient>(MetaClient::Parts{.clock = runtime_.clock,
                                                      .host = parts.host.get(),
@@ -159,6 +161,7 @@ void Node::ComposeKeyValue() {
   parts.served_here = std::make_unique<NodeKeyValueService>(&parts.context);
   parts.context_of_loops = parts.context;
   parts.context_of_loops.reads_in_place = false;
+  parts.context_of_loops.reads_at_followers = false;
   parts.served_on_loops = std::make_unique<NodeKeyValueService>(&parts.context_of_loops);
   parts.window = std::make_unique<AdmissionWindow>(runtime_);
   parts.admitted_for_nodes = std::make_unique<AdmittedService>(
@@ -238,7 +241,8 @@ void Node::ComposeServices() {
                                                .quorum = parts.coordinator.get(),
                                                .data = parts.data.get(),
                                                .seed = parts.identity.nonce,
-                                               .window = parts.window.get()});
+                                               .window = parts.window.get(),
+                                               .liveness = parts.liveness.get()});
   parts.requests->ServeRecordsBy(parts.backups->replica_reads());
   parts.copies = std::make_unique<KeyspaceCopies>(
       CopyJob::Parts{.clock = parts.context.clock,
@@ -317,16 +321,18 @@ void Node::ComposeContext() {
       options_.entry == nullptr ? 0 : options_.entry->admission().limits().memory_bytes_max;
   parts.wakeups = std::make_unique<redis::WakeupExchange>(runtime_.clock, parts.messenger.get(),
                                                           parts.identity.nonce);
-  parts.redis =
-      std::make_unique<redis::Executors>(runtime_,
-                                         redis::ExecutionParts{.clock = runtime_.clock,
-                                                               .host = parts.host.get(),
-                                                               .data = parts.data.get(),
-                                                               .scripts = options_.scripts,
-                                                               .caches = parts.caches.get(),
-                                                               .memory_bytes_max = memory_bytes_max,
-                                                               .wakeups = parts.wakeups.get()},
-                                         parts.identity.nonce);
+  parts.redis = std::make_unique<redis::Executors>(
+      runtime_,
+      redis::ExecutionParts{
+          .clock = runtime_.clock,
+          .host = parts.host.get(),
+          .data = parts.data.get(),
+          .scripts = options_.scripts,
+          .caches = parts.caches.get(),
+          .memory_bytes_max = memory_bytes_max,
+          .wakeups = parts.wakeups.get(),
+          .wall_now = std::bind_front(&Liveness::AgreedWallNow, parts.liveness.get())},
+      parts.identity.nonce);
   parts.context.redis = parts.redis.get();
   parts.context.caches = parts.caches.get();
   parts.caches->EvictRedisBy(parts.redis.get());

@@ -5,6 +5,7 @@ quorate_library(quorate_replication
     host_metrics.cc
     orphaned_replicas.cc
     lease_view.cc
+    read_barrier.cc
     reader_pool.cc
     retained_logs.cc
     quiet_group_index.cc
@@ -22,6 +23,7 @@ quorate_library(quorate_replication
     applying/expiry_index.cc
     applying/clients_ahead.cc
     applying/evicted_times.cc
+    applying/in_place_get.cc
     applying/key_reads.cc
     applying/key_writes.cc
     applying/owner_records.cc
@@ -66,12 +68,13 @@ quorate_library(quorate_replication
     raft_groups/sampled_entries.cc
     raft_groups/snapshot_installer.cc
     raft_groups/status_query.cc
+    raft_groups/stop_counter.cc
     raft_groups/worker.cc
     raft_groups/worker_groups.cc
     raft_groups/worker_snapshots.cc
     raft_groups/group_status.cc
   DEPENDS quorate_raft quorate_storage quorate_placement quorate_runtime quorate_errors
-          quorate_proto_internal absl::btree absl::flat_hash_map
+          quorate_proto_internal absl::btree absl::flat_hash_map absl::inlined_vector
           absl::any_invocable absl::statusor PkgConfig::XXHASH fmt::fmt)
 quorate_hot(quorate_replication)
 quorate_without_assertions(quorate_replication)
@@ -115,6 +118,7 @@ quorate_test(replication_test ONE_THREAD
     raft_groups/raft_codec_test.cc
     raft_groups/replica_status_test.cc
     raft_groups/snapshot_installer_test.cc
+    raft_groups/stop_counter_test.cc
     testing/cold_data_test.cc
     testing/data_checks_test.cc
     testing/fairness_test.cc
@@ -125,6 +129,7 @@ quorate_test(replication_test ONE_THREAD
     testing/membership_test.cc
     testing/page_reader_test.cc
     testing/quiet_test.cc
+    testing/read_barrier_test.cc
     testing/read_index_test.cc
     testing/read_order_test.cc
     testing/replica_batch_test.cc

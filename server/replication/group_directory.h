@@ -13,6 +13,7 @@
 #include "kv/v1/admin.pb.h"
 #include "server/replication/lease_view.h"
 #include "server/replication/replica_stats.h"
+#include "server/replication/standing.h"
 #include "server/runtime/runtime.h"
 
 namespace quorate {
@@ -43,14 +44,25 @@ struct GroupStats {
 struct GroupSlot {
   explicit GroupSlot(GroupId group_id) : group(group_id) {}
 
+  // Moves `time_zero` back to `zero` if it is later. Any thread may call it.
+  void CatchUpTime(MonotonicTime zero) {
+    if (zero < time_zero.load(std::memory_order_relaxed)) {
+      time_zero.store(zero, std::memory_order_relaxed);
+    }
+  }
+
   const GroupId group;
+  // Null unless a replica is in service.
+  std::atomic<std::shared_ptr<const Standing>> standing;
   LeaseSlot lease;
   // The apply loop writes this. It is next to the lease because lease reads load both.
   PositionSlot applied;
+  // The apply loop sets this while the store may be ahead of `applied`.
+  std::atomic<bool> is_storing{false};
   // The local steady time at which the group time would have been zero had it never paused. It may
   // be too late, but not too early. The apply loop writes it once the replica runs.
   std::atomic<MonotonicTime> time_zero{};
-  // At least ReplicaMeta.expired_through_us, while the replica leads. The apply loop writes it.
+  // At least ReplicaMeta.expired_through_us. The apply loop writes it.
   std::atomic<uint64_t> expired_through_us{0};
   // A filter of the keys with intents (TransactionTable::FilterBit). The apply loop sets a bit
   // before it answers the prepare, and clears it only when the resolved write is in the store.
@@ -81,7 +93,7 @@ struct GroupSlot {
 };
 
 // Maps groups to slots. Lookups are lock-free, so requests on network threads never block each
-// other. Slots are never freed and group ids never reused, so there is one slot, of about 100
+// other. Slots are never freed and group ids never reused, so there is one slot, of about 300
 // bytes, for every group that the node has held since it started.
 class GroupDirectory {
  public:

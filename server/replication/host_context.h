@@ -5,6 +5,8 @@
 #include <atomic>
 #include <chrono>
 #include <cstdint>
+#include <functional>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -49,6 +51,7 @@ struct HostContext {
         space(parts.space),
         caches(parts.caches),
         round_trips(parts.round_trips),
+        wall_clock_of(parts.wall_clock_of),
         metrics(*runtime.metrics),
         peer_messages_dropped(runtime.metrics->GetCounter(
             {.name = "quorate_peer_messages_dropped_total",
@@ -116,6 +119,7 @@ struct HostContext {
   DiskSpace* const space;
   CacheKeeper* const caches;
   const RoundTrips* const round_trips;
+  const std::function<std::optional<WallBounds>(NodeId)> wall_clock_of;
   // Constant from the first SetReplicas on; called by several loops at once.
   std::vector<ReplicaListener*> listeners;
   HostMetrics metrics;

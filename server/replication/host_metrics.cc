@@ -13,7 +13,8 @@ Counter& Reads(MetricsRegistry& registry, const std::string& served_by) {
       .CounterFamily(
           {.name = "quorate_reads_total",
            .help = "Reads served here, by path: lease read on a network thread, lease read on a "
-                   "worker, read confirmed by a majority, stale read, or scan page.",
+                   "worker, read confirmed by a majority, read of a follower or of any "
+                   "replica, or scan page.",
            .labels = {"served_by"}})
       .With({served_by});
 }

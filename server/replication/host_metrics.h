@@ -18,7 +18,7 @@ struct HostMetrics {
   // Records the time taken to write one batch to the data store.
   void CountApply(Duration took);
   void CountPause(Duration took);
-  // Counts a read that went through a worker.
+  // Counts a read, unless TryLeaseGet has served it.
   void CountRead(kv::v1::ServedBy served_by) {
     (served_by == kv::v1::SERVED_BY_LEADER_LEASE ? reads_by_lease_queued
      : served_by == kv::v1::SERVED_BY_REPLICA    ? reads_by_replica
@@ -29,7 +29,7 @@ struct HostMetrics {
   Counter& reads_by_lease;         // on the caller's thread
   Counter& reads_by_lease_queued;  // through a worker's queue
   Counter& reads_by_index;
-  Counter& reads_by_replica;  // possibly stale
+  Counter& reads_by_replica;  // at a follower, or possibly stale
   Counter& reads_from_disk;
   Counter& prefetches;
   Counter& pages;

@@ -31,7 +31,7 @@ struct ReadAnswer {
   std::string value;
   kv::v1::ServedBy served_by = kv::v1::SERVED_BY_UNSPECIFIED;
   // The read reflects the log of `group` in `era` at least up to `applied_index`.
-  // `partition_version` is the last version that the partition assigned; TryLeaseGet omits it.
+  // `partition_version` is the last version that the partition assigned. Gets in place omit it.
   uint64_t applied_index = 0;
   GroupId group{};
   uint32_t era = 0;
@@ -41,7 +41,7 @@ struct ReadAnswer {
   // A transaction has prepared a write of the key, and may have committed it. Only reads that need
   // not be linearizable are answered then.
   bool has_intent = false;
-  ReplicaId replica{};  // the local replica that was read; TryLeaseGet omits it
+  ReplicaId replica{};  // the local replica that was read
 };
 
 // A local replica's data at one moment. It must not outlive the store.

@@ -26,6 +26,7 @@
 #include "server/replication/replica_spec.h"
 #include "server/replication/replica_stats.h"
 #include "server/replication/request_trace.h"
+#include "server/replication/wall_bounds.h"
 #include "server/runtime/round_trips.h"
 #include "server/runtime/runtime.h"
 
@@ -55,8 +56,8 @@ class WriteNotes;
 // hint, NO_LEADER, WRONG_NODE…) that says whether a write may have happened. Every call ends by its
 // deadline.
 //
-// Methods are thread-safe unless noted otherwise. Callbacks run on a loop of the runtime or on the
-// caller's thread, and must not block.
+// Methods are thread-safe unless noted otherwise. Callbacks run on a loop of the runtime, on the
+// caller's thread or as CallOptions allow, and must not block.
 class ReplicaHost {
  public:
   // The host's dependencies, which must outlive it.
@@ -71,6 +72,8 @@ class ReplicaHost {
     DiskSpace* space = nullptr;     // null: everything fits
     CacheKeeper* caches = nullptr;  // needed if any replica is of a cache
     const RoundTrips* round_trips = &RoundTrips::None();
+    // Returns another node's wall clock, if it was heard lately. Without it, no stop counts.
+    std::function<std::optional<WallBounds>(NodeId)> wall_clock_of{};
   };
 
   struct Options {
@@ -166,8 +169,9 @@ class ReplicaHost {
   virtual void OnRemembered(const PeerMemory& memory) = 0;
   // Delivers a peer's messages, dropping those for absent replicas or other incarnations.
   virtual void StepRaft(NodeId from_node, std::vector<internal::v1::RaftMessage> messages) = 0;
-  // Likewise, for a snapshot message.
+  // Likewise, for a snapshot message and for one of the read barrier.
   virtual void StepSnapshot(NodeId from_node, internal::v1::SnapshotMessage message) = 0;
+  virtual void StepBarrier(NodeId from_node, const internal::v1::BarrierMessage& message) = 0;
 
   // Proposes `command` (format, feature_level and stamp are filled in here) and answers when it is
   // applied on this leader. Errors as in kv/v1/errors.proto, with the outcome. Writes and
@@ -182,7 +186,7 @@ class ReplicaHost {
   // it cannot, as without a valid lease. It is safe while replicas are added and removed.
   [[nodiscard]] virtual std::optional<ReadAnswer> TryLeaseGet(GroupId group,
                                                               std::string_view key) = 0;
-  // Serves a linearizable read, by lease or ReadIndex. An empty key returns only the partition's
+  // Serves a linearizable read (read_barrier.h). An empty key returns only the partition's
   // position: a replica that reaches that `applied_index` has every write acknowledged before.
   virtual void Get(GroupId group, std::string key, CallOptions options,
                    Callback<ReadAnswer> done) = 0;
@@ -206,8 +210,10 @@ class ReplicaHost {
   // ---- For callers that read the data store themselves.
   // Returns a linearizable view under the leader's lease, or nullopt as TryLeaseGet does.
   [[nodiscard]] virtual std::optional<ReplicaView> TryLeaseView(GroupId group) = 0;
-  // Returns a view that has all that `read` saw. Call it within the callback of a get without a
-  // key, since the replica may be removed afterwards.
+  // Returns the view of a replica that believes it leads, or nullopt. It was linearizable if the
+  // replica afterwards commits a write or serves a get in the same term.
+  [[nodiscard]] virtual std::optional<ReplicaView> TryUnconfirmedView(GroupId group) = 0;
+  // Returns a view that has all that `read`, a get without a key, saw.
   [[nodiscard]] virtual absl::StatusOr<ReplicaView> ViewAfter(const ReadAnswer& read) = 0;
   // Runs a task on a reader. Tasks that are `slow` get only a few readers. The caller limits how
   // many it has under way. Stop treats them as in ReadChanges.

@@ -17,6 +17,8 @@ class ReplicaTransport {
   // one envelope.
   virtual void SendRaft(NodeId node_id, std::vector<internal::v1::RaftMessage> messages) = 0;
   virtual void SendSnapshot(NodeId node_id, internal::v1::SnapshotMessage message) = 0;
+  // Any thread may call this.
+  virtual void SendBarrier(NodeId node_id, internal::v1::BarrierMessage message) = 0;
 };
 
 }  // namespace quorate

@@ -60,6 +60,11 @@ struct CallOptions {
   RequestTrace* trace = nullptr;  // null: not traced
   // All replicas keep a note of such a write (WriteNotes). Such a read only looks for one.
   bool sampled = false;
+  // A get may be answered at once, or on a thread that receives messages. Such an answer has no
+  // ReadAnswer::partition_version.
+  bool in_place = false;
+  // A follower may serve a linearizable get. If it cannot do that soon, it refuses with NOT_LEADER.
+  bool at_follower = false;
 };
 
 }  // namespace quorate

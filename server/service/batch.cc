@@ -190,7 +190,9 @@ void BatchRun::ReadByIndex(Share& share, const std::vector<int>& stage, size_t f
   for (size_t i = from; i < stage.size(); ++i) {
     keys.push_back(KeyOf(plan_.request.operations(stage[i])));
   }
-  context_->host->GetMany(share.group, std::move(keys), kBatchBytesMax, plan_.options,
+  CallOptions options = plan_.options;
+  options.at_follower = context_->MayReadAtFollower(plan_.request.header());
+  context_->host->GetMany(share.group, std::move(keys), kBatchBytesMax, options,
                           [self = shared_from_this(), &share, &stage,
                            from](absl::StatusOr<std::vector<ReadAnswer>> answers) {
                             // If there are fewer answers than keys.

@@ -92,6 +92,10 @@ BatchResult ReadResult(ReadAnswer answer) {
   }
   result.set_served_by(answer.served_by);
   SetPosition(answer, result.mutable_receipt());
+  if (answer.served_by == kv::v1::SERVED_BY_REPLICA) {  // a follower, which has asked its leader
+    result.mutable_receipt()->set_linearizable(true);
+    result.mutable_receipt()->set_age_max_ms(0);
+  }
   return result;
 }
 

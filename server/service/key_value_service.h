@@ -15,8 +15,8 @@
 
 namespace quorate {
 
-// Serves the data API on this node, which owns it. See services.h for threads and replies. A lease
-// read is answered on the calling thread without any hand-off.
+// Serves the data API on this node, which owns it. See services.h for threads and replies. A get of
+// a key in memory is answered on the calling thread, or on the one that receives its confirmation.
 class NodeKeyValueService final : public KeyValueService {
  public:
   // `context` outlives it.

@@ -61,6 +61,7 @@ void NodeKeyValueService::Handle(const CallContext& call, const ExecuteRequest& 
       .value_bytes_max = ValueBytesMaxOf(policy),
       .allows_scripts = policy.scripts() == kv::v1::SCRIPT_USE_ON,
       .is_cache = IsCache(policy),
+      .at_follower = context_->MayReadAtFollower(request.header()),
       .done = std::move(reply)};
   if (IsRedisCluster(policy)) {
     const uint32_t partition = admitted->placement->partition();
@@ -82,11 +83,12 @@ void NodeKeyValueService::Handle(const CallContext& call, const ExecuteRequest& 
         : execution.done(position.status());
   };
   ReplicaReader& reader = *context_->replica_reader;
+  const CallOptions options{.deadline = admitted->deadline, .in_place = true};
   if (is_bounded) {
-    reader.GetBounded(admitted->group(), "", BoundOf(request.header(), policy), admitted->options(),
+    reader.GetBounded(admitted->group(), "", BoundOf(request.header(), policy), options,
                       std::move(read));
   } else {
-    reader.GetAny(admitted->group(), "", admitted->options(), std::move(read));
+    reader.GetAny(admitted->group(), "", options, std::move(read));
   }
 }
 

@@ -86,9 +86,12 @@ void NodeKeyValueService::GetFromReplica(const Admitted& admitted, kv::v1::ReadM
                                          const kv::v1::GetRequest& request,
                                          Reply<kv::v1::GetResponse> reply) const {
   const GroupId group = admitted.group();
+  CallOptions options = admitted.options();
+  options.in_place = admitted.session == nullptr;
   if (mode == kv::v1::READ_MODE_LINEARIZABLE) {
+    options.at_follower = context_->MayReadAtFollower(request.header());
     context_->host->Get(
-        group, request.key(), admitted.options(),
+        group, request.key(), options,
         [this, admitted, reply = std::move(reply)](absl::StatusOr<ReadAnswer> answer) mutable {
           answer.ok() ? AnswerGet(admitted, Duration::zero(), *std::move(answer), reply)
                       : reply(WithLeaderAddress(answer.status(), *admitted.view));
@@ -102,12 +105,11 @@ void NodeKeyValueService::GetFromReplica(const Admitted& admitted, kv::v1::ReadM
   ReplicaReader& reader = *context_->replica_reader;
   if (mode == kv::v1::READ_MODE_BOUNDED) {
     reader.GetBounded(group, request.key(), BoundOf(request.header(), admitted.keyspace->policy()),
-                      admitted.options(), std::move(done));
+                      options, std::move(done));
   } else if (mode == kv::v1::READ_MODE_SESSION) {
     const HashRange range = RangeOf(*admitted.keyspace, *admitted.placement);
     const std::string seen =
         SeenIn(*admitted.session, admitted.keyspace->keyspace_id(), range.begin, range.end);
-    CallOptions options = admitted.options();
     Callback<ReplicaRead> answer = std::move(done);
     if (ReplicaOn(admitted.view->self(), admitted.placement->read_replicas()) != nullptr) {
       LeaveTimeForLeader(context_->clock->Now(), &options, &answer);
@@ -115,7 +117,7 @@ void NodeKeyValueService::GetFromReplica(const Admitted& admitted, kv::v1::ReadM
     reader.GetSince(group, request.key(), Version::FromBytes(seen).value_or(Version()), options,
                     std::move(answer));
   } else {
-    reader.GetAny(group, request.key(), admitted.options(), std::move(done));
+    reader.GetAny(group, request.key(), options, std::move(done));
   }
 }
 

@@ -46,6 +46,14 @@ struct ServiceContext {
 
   // Whether a read may block the calling thread on disk. It must not on threads with peer traffic.
   bool reads_in_place = true;
+  // It is false for forwarded requests, whose senders take the node that answers for the leader.
+  bool reads_at_followers = true;
+
+  // Returns whether a follower may serve a linearizable read. A client that routes must instead
+  // learn of the leader.
+  [[nodiscard]] bool MayReadAtFollower(const kv::v1::RequestHeader& header) const {
+    return reads_at_followers && header.placement_epoch() == 0;
+  }
 
   // Calls ReplicaHost::TryLeaseGet if `reads_in_place` allows it.
   [[nodiscard]] std::optional<ReadAnswer> TryLeaseGet(GroupId group, std::string_view key) const {

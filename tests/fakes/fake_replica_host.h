@@ -79,6 +79,7 @@ class FakeReplicaHost final : public ReplicaHost {
       on_snapshot(from, std::move(message));
     }
   }
+  void StepBarrier(NodeId /*from*/, const internal::v1::BarrierMessage& /*message*/) override {}
 
   void Write(GroupId group, internal::v1::Command command, CallOptions /*terms*/,
              Callback<WriteAnswer> done) override {
@@ -163,6 +164,7 @@ class FakeReplicaHost final : public ReplicaHost {
   }
   void ReadChanges(Task read) override { read(); }
   std::optional<ReplicaView> TryLeaseView(GroupId /*group*/) override { return std::nullopt; }
+  std::optional<ReplicaView> TryUnconfirmedView(GroupId /*group*/) override { return std::nullopt; }
   absl::StatusOr<ReplicaView> ViewAfter(const ReadAnswer& /*read*/) override {
     return absl::UnimplementedError("the fake has no store");
   }

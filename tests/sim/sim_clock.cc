@@ -1,5 +1,6 @@
 #include "tests/sim/sim_clock.h"
 
+#include <algorithm>
 #include <cmath>
 #include <utility>
 
@@ -21,7 +22,7 @@ SimClock::SimClock(const SimScheduler* scheduler, Duration boot_offset)
 }
 
 std::chrono::nanoseconds SimClock::Line::ReadAt(MonotonicTime now) const {
-  const Duration elapsed = now - anchor;
+  const Duration elapsed = std::max(now - anchor, Duration(0));
   if (rate == 1.0) {
     return reading + elapsed;
   }
@@ -31,7 +32,7 @@ std::chrono::nanoseconds SimClock::Line::ReadAt(MonotonicTime now) const {
 void SimClock::Line::SetRate(MonotonicTime now, double new_rate) {
   QUORATE_CHECK(new_rate > 0);
   reading = ReadAt(now);
-  anchor = now;
+  anchor = std::max(anchor, now);
   rate = new_rate;
 }
 
@@ -66,12 +67,20 @@ void SimClock::SetWallRate(double rate) { wall_.SetRate(scheduler_->Now(), rate)
 
 void SimClock::JumpWall(std::chrono::microseconds by) { wall_.reading += by; }
 
+void SimClock::Freeze(Duration duration) {
+  for (Line* const line : {&boot_, &wall_}) {
+    line->reading = line->ReadAt(scheduler_->Now());
+    line->anchor = scheduler_->Now() + duration;
+  }
+}
+
 MonotonicTime SimClock::ToVirtual(MonotonicTime when) const {
   const Duration left = when - Reading();
+  const MonotonicTime from = std::max(scheduler_->Now(), boot_.anchor);
   if (boot_.rate == 1.0) {
-    return scheduler_->Now() + left;
+    return from + left;
   }
-  return scheduler_->Now() +
+  return from +
          Duration(static_cast<int64_t>(std::ceil(static_cast<double>(left.count()) / boot_.rate)));
 }
 

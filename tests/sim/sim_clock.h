@@ -29,6 +29,10 @@ class SimClock final : public Clock {
   // Moves the wall clock, forwards or backwards.
   void JumpWall(std::chrono::microseconds by);
 
+  // Both clocks stand still for this much virtual time, or until Thaw, and never make up for it.
+  void Freeze(Duration duration);
+  void Thaw() { Freeze(Duration(0)); }
+
   // --- A process that stands still in the middle of something (SimRuntime::ArmStall…) ---
   // Calls `at_reading` from within the `readings`-th Now() from now on (1: the next). 0: never.
   void ArmReading(uint64_t readings, std::function<void()> at_reading);
@@ -39,7 +43,7 @@ class SimClock final : public Clock {
   [[nodiscard]] MonotonicTime ToVirtual(MonotonicTime when) const;
 
  private:
-  // A clock as a straight line through (virtual `anchor`, `reading`).
+  // A clock as a straight line through (virtual `anchor`, `reading`). It stands still before that.
   struct Line {
     MonotonicTime anchor;
     std::chrono::nanoseconds reading;

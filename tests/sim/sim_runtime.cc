@@ -76,6 +76,7 @@ void SimRuntime::Crash(CrashKind kind) {
   crash_pending_ = false;
   paused_ = false;
   stalled_until_ = {};
+  clock_.Thaw();
   Silence();
   for (const auto& loop : lives_.back()->loops) {
     loop->DropWork();
@@ -142,6 +143,16 @@ void SimRuntime::Stall(Duration duration) {
   }
   ++stalls_;
   clock_.PassWithinEvent(duration);
+  PauseFor(duration);
+}
+
+void SimRuntime::Freeze(Duration duration) {
+  QUORATE_CHECK(!crashed_ && !paused_);
+  clock_.Freeze(duration);
+  PauseFor(duration);
+}
+
+void SimRuntime::PauseFor(Duration duration) {
   stalled_until_ = scheduler_->Now() + duration;
   Pause();
   scheduler_->At(stalled_until_, "stall/end", options_.node, [this, life = lives_.size()] {

@@ -70,6 +70,8 @@ class SimRuntime {
   // the network. Resume does not shorten it. 0: never.
   void ArmStallAtReading(uint64_t readings, Duration duration);
   void ArmStallAtSync(uint64_t syncs, Duration duration);
+  // The process and both its clocks stand still, as in a virtual machine that is paused.
+  void Freeze(Duration duration);
   [[nodiscard]] uint64_t stalls() const { return stalls_; }
 
   // Power is lost at the `operations`-th change of the disk from now, in the middle of what the
@@ -103,6 +105,7 @@ class SimRuntime {
   SimExecutor* AddLoop(Life& life, const char* label, Duration cost_min, Duration cost_max);
   void StartLife();
   void Stall(Duration duration);
+  void PauseFor(Duration duration);
   void BeginCrash();
   // Everything of the present life but the disk falls silent.
   void Silence();

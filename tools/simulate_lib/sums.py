@@ -32,7 +32,7 @@ DEMANDED = """
     rivals_drop_at_once rivals_alter_at_once rivals_drain_lost rivals_move_lost rivals_create_lost
     rivals_unknown rivals_joined
     ring_resized ring_replacing ring_balancing_replicas ring_balancing_leaders
-    overload_refusals fault_squeeze fault_upgrade
+    overload_refusals fault_squeeze fault_upgrade fault_freeze
     cutovers_of_raft cutovers_of_quorum copies_cancelled
     watch_puts watch_deletes watch_expiries watch_changes_together watch_changes_amid_state watch_states_in_pages
     watch_resets watch_resumed watch_resumed_with_changes watch_unknown_writes_told watch_copies_compared

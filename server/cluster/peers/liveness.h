@@ -2,8 +2,10 @@
 #define SERVER_CLUSTER_PEERS_LIVENESS_H_
 
 #include <algorithm>
+#include <atomic>
 #include <chrono>
 #include <cstdint>
+#include <cstdlib>
 #include <deque>
 #include <map>
 #include <optional>
@@ -12,14 +14,16 @@
 #include "common/mutex.h"
 #include "raft/types.h"
 #include "server/cluster/state/reported_disk.h"
+#include "server/replication/clock_skew.h"
+#include "server/replication/wall_bounds.h"
 #include "server/runtime/round_trips.h"
 #include "server/runtime/runtime.h"
 
 namespace quorate {
 
 // The failure detector: records when each node last sent a heartbeat, and its disk usage, clock
-// offset and distance. It is a hint for operators and the planner. Safety never depends on it,
-// because a node that seems dead may only be slow. Thread-safe.
+// offset and distance. Safety never depends on whether a node seems dead, because it may only
+// be slow. Thread-safe.
 class Liveness {
  public:
   struct Peer {
@@ -99,7 +103,26 @@ class Liveness {
     if (heard.size() > kClockSamples) {
       heard.pop_front();
     }
-    compared_[node_id] = {.at = clock_->Now(), .own_wall_us = clock_->WallNow()};
+    const Comparison own{.at = clock_->Now(), .own_wall_us = clock_->WallNow()};
+    compared_[node_id] = own;
+    highest_[node_id].Add(own.WallAtZero() + ahead / kMicrosecond, own.at, dead_after_);
+    std::vector<WallMicros> zeros = {own.WallAtZero()};
+    for (const auto& [peer, compared] : compared_) {
+      if (own.at - compared.at <= dead_after_) {
+        zeros.push_back(compared.WallAtZero() + clocks_.at(peer).back() / kMicrosecond);
+      }
+    }
+    // Of two clocks, neither can outvote the other. The earlier median ends no ttl too soon.
+    std::ranges::sort(zeros);
+    median_zero_us_ = zeros.size() < 3 ? kNoMedian : zeros[(zeros.size() - 1) / 2];
+  }
+  // Returns the local wall clock, unless it is further than kClockSkewMax from the median of at
+  // least three. It then returns that median. It takes no lock.
+  [[nodiscard]] WallMicros AgreedWallNow() const {
+    const Comparison own{.at = clock_->Now(), .own_wall_us = clock_->WallNow()};
+    const WallMicros zero_us = median_zero_us_;
+    const int64_t behind_us = zero_us == kNoMedian ? 0 : zero_us - own.WallAtZero();
+    return own.own_wall_us + (std::abs(behind_us) > kClockSkewMax / kMicrosecond ? behind_us : 0);
   }
   // Returns how far the local clock is ahead of the median of all live nodes, including this one.
   // Returns nullopt if no live peer has reported its clock.
@@ -149,6 +172,21 @@ class Liveness {
     return age <= dead_after_ / 2 && agrees(heard.back()) && agrees(std::ranges::max(heard));
   }
 
+  // Returns what the peer's wall clock shows now, or nullopt unless a recent heartbeat has told.
+  // The local wall clock plays no part.
+  [[nodiscard]] std::optional<WallBounds> WallClockOf(NodeId node_id) const {
+    const MutexLock lock(&mutex_);
+    const auto compared = compared_.find(node_id);
+    if (compared == compared_.end() || clock_->Now() - compared->second.at > dead_after_) {
+      return std::nullopt;
+    }
+    const int64_t steady_us = clock_->Now().time_since_epoch() / kMicrosecond;
+    const WallMicros zero_us =
+        compared->second.WallAtZero() + clocks_.at(node_id).back() / kMicrosecond;
+    return WallBounds{.min_us = zero_us + steady_us,
+                      .max_us = highest_.at(node_id).zero_us + steady_us};
+  }
+
   [[nodiscard]] RoundTrips& round_trips() { return round_trips_; }
   [[nodiscard]] const RoundTrips& round_trips() const { return round_trips_; }
   // Call it regularly, or a distant node would lengthen timeouts long after its removal.
@@ -176,22 +214,46 @@ class Liveness {
 
  private:
   static constexpr size_t kClockSamples = 8;
+  static constexpr Duration kMicrosecond = std::chrono::microseconds(1);
+  static constexpr WallMicros kNoMedian = INT64_MIN;
   static constexpr Duration kDistanceKeptFor = std::chrono::minutes(1);
   // When the last of a peer's `clocks_` arrived.
   struct Comparison {
     MonotonicTime at{};
     WallMicros own_wall_us = 0;
+
+    // Returns what the wall clock would have shown when the steady clock began.
+    [[nodiscard]] WallMicros WallAtZero() const {
+      return own_wall_us - at.time_since_epoch() / kMicrosecond;
+    }
+  };
+  // An upper bound of a peer's wall clock, as Comparison::WallAtZero. Heartbeats that were held up,
+  // as by a pause of this node, look like a clock that was set back. So that is believed only late.
+  struct HighestClock {
+    WallMicros zero_us = INT64_MIN;
+    std::optional<MonotonicTime> lower_since{};
+
+    void Add(WallMicros heard_us, MonotonicTime now, Duration doubt) {
+      if (heard_us + kClockSkewMax / 2 / kMicrosecond > zero_us ||
+          now - lower_since.value_or(now) > doubt) {
+        *this = {.zero_us = heard_us};
+      } else if (!lower_since) {
+        lower_since = now;
+      }
+    }
   };
 
   const Clock* const clock_;
   const Duration dead_after_;
   RoundTrips round_trips_;
+  std::atomic<WallMicros> median_zero_us_{kNoMedian};  // as Comparison::WallAtZero
   mutable Mutex mutex_;
   std::map<NodeId, Peer> peers_ ABSL_GUARDED_BY(mutex_);
   std::map<NodeId, MonotonicTime> known_ ABSL_GUARDED_BY(mutex_);
   std::map<NodeId, MonotonicTime> slow_links_ ABSL_GUARDED_BY(mutex_);
   std::map<NodeId, std::deque<Duration>> clocks_ ABSL_GUARDED_BY(mutex_);
   std::map<NodeId, Comparison> compared_ ABSL_GUARDED_BY(mutex_);
+  std::map<NodeId, HighestClock> highest_ ABSL_GUARDED_BY(mutex_);
   std::map<NodeId, ReportedDisk> disks_ ABSL_GUARDED_BY(mutex_);
 };
 

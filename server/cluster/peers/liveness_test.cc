@@ -39,6 +39,25 @@ TEST(LivenessTest, TheDistanceOfASilentPeerIsForgottenAfterAMinute) {
   }
 }
 
+TEST(LivenessTest, HeartbeatsThatWereHeldUpDoNotLowerAClocksUpperBound) {
+  ManualScheduler time;
+  Liveness liveness(&time, seconds(3));
+  const NodeId peer(2);
+  EXPECT_EQ(liveness.WallClockOf(peer), std::nullopt);
+  liveness.HeardClock(peer, seconds(0));
+  time.RunFor(seconds(20));
+  EXPECT_EQ(liveness.WallClockOf(peer), std::nullopt);
+  for (int i = 0; i < 20; ++i) {
+    liveness.HeardClock(peer, seconds(-10));
+  }
+  const WallMicros behind_us = 10'000'000;
+  EXPECT_EQ(liveness.WallClockOf(peer), (WallBounds{time.WallNow() - behind_us, time.WallNow()}));
+  time.RunFor(seconds(4));
+  liveness.HeardClock(peer, seconds(-10));
+  EXPECT_EQ(liveness.WallClockOf(peer).value_or(WallBounds()).max_us, time.WallNow() - behind_us)
+      << "it was set back";
+}
+
 TEST(LivenessTest, OnlyTheClockThatDiffersFromMostIsOff) {
   ManualScheduler time;
   Liveness right(&time, seconds(3));

@@ -56,7 +56,7 @@ bool KeepsLogOrder(const internal::v1::RaftMessage& message) {
 // share a connection.
 PeerConnection ConnectionFor(const Envelope& envelope) {
   // An unknown node may get no heartbeats, and only their connection notices soon that it is dead.
-  if (envelope.to_node() == 0 || envelope.has_heartbeat() ||
+  if (envelope.to_node() == 0 || envelope.has_heartbeat() || envelope.has_barrier() ||
       (!envelope.raft().empty() && !KeepsLogOrder(envelope.raft(0)))) {
     return PeerConnection::kControl;
   }
@@ -205,6 +205,12 @@ void PeerMessenger::SendSnapshot(NodeId node_id, internal::v1::SnapshotMessage m
   Send(node_id, std::move(envelope));
 }
 
+void PeerMessenger::SendBarrier(NodeId node_id, internal::v1::BarrierMessage message) {
+  Envelope envelope;
+  *envelope.mutable_barrier() = std::move(message);
+  Send(node_id, std::move(envelope));
+}
+
 PeerNetwork::LinkState PeerMessenger::LinkStateOf(NodeId node_id) const {
   const NodeId relay = routes_ == nullptr ? NodeId() : routes_->RelayTo(node_id);
   const std::string address = addresses_->Resolve(relay.IsZero() ? node_id : relay);
@@ -333,6 +339,8 @@ void PeerMessenger::Deliver(Envelope envelope, bool is_direct) {
   if (envelope.has_snapshot()) {
     receivers_.replicas->StepSnapshot(NodeId(envelope.from_node()),
                                       std::move(*envelope.mutable_snapshot()));
+  } else if (envelope.has_barrier()) {
+    receivers_.replicas->StepBarrier(NodeId(envelope.from_node()), envelope.barrier());
   } else if (envelope.control_case() != Envelope::CONTROL_NOT_SET) {
     EnvelopeReceiver* const receiver = ReceiverOf(envelope, receivers_);
     receiver->OnEnvelope(std::move(envelope));

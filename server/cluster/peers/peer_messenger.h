@@ -52,7 +52,7 @@ class PeerMessenger : public ReplicaTransport {
  public:
   // Most receivers also send through this messenger, so they are built later and passed to Start.
   struct Receivers {
-    // Raft messages and parts of snapshots.
+    // Raft messages, parts of snapshots, and BarrierMessage.
     ReplicaHost* replicas;
     // ReadPageRequest and ReadPageResponse.
     EnvelopeReceiver* pages;
@@ -104,6 +104,7 @@ class PeerMessenger : public ReplicaTransport {
   void Reply(const internal::v1::Envelope& received, internal::v1::Envelope envelope);
   void SendRaft(NodeId node_id, std::vector<internal::v1::RaftMessage> messages) override;
   void SendSnapshot(NodeId node_id, internal::v1::SnapshotMessage message) override;
+  void SendBarrier(NodeId node_id, internal::v1::BarrierMessage message) override;
   // Returns the state of the first link on the way. It is broken if the address is unknown.
   [[nodiscard]] PeerNetwork::LinkState LinkStateOf(NodeId node_id) const;
 

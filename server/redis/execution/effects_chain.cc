@@ -67,7 +67,7 @@ void EffectsChain::OnResult(uint64_t id, absl::StatusOr<WriteAnswer> result) {
 }
 
 void EffectsChain::AnswerFinished() {
-  while (!open_.empty() && (!open_.front().is_logged || open_.front().result)) {
+  while (!open_.empty() && (!open_.front().has_result_to_come || open_.front().result)) {
     open_bytes_ -= open_.front().bytes;
     Answer(std::move(open_.front()));
     open_.pop_front();

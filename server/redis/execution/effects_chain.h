@@ -25,6 +25,7 @@ struct HeldResponse {
 struct Batch {
   uint64_t id = 0;  // as in EffectsCommand
   bool is_logged = false;
+  bool has_result_to_come = false;  // of its entry, or of the read that confirms its view
   uint64_t alive_until_us = 0;
   size_t bytes = 0;
   std::vector<HeldResponse> responses{};
@@ -47,7 +48,7 @@ class EffectsChain {
   // Ids grow, and are not used again after a rollback.
   [[nodiscard]] uint64_t NextId() { return ++newest_id_; }
   void Add(Batch batch);
-  // Takes the result of a logged batch. Results may come in any order.
+  // Takes the result that a batch waits for. Results may come in any order.
   void OnResult(uint64_t id, absl::StatusOr<WriteAnswer> result);
   // Fails the requests whose deadlines have passed. Their batches stay open.
   void FailOverdue(MonotonicTime now);

@@ -3,6 +3,7 @@
 
 #include <chrono>
 #include <cstddef>
+#include <functional>
 #include <memory>
 #include <optional>
 
@@ -21,10 +22,11 @@ struct ExecutionParts {
   const Clock* clock = nullptr;
   ReplicaHost* host = nullptr;
   const DataStore* data = nullptr;
-  ScriptRunnerFactory scripts{};      // if it is empty, scripts are off in all keyspaces
-  CacheKeeper* caches = nullptr;      // needed if any keyspace is a cache
-  size_t memory_bytes_max = 0;        // of the node; 0: no limit
-  WakeupExchange* wakeups = nullptr;  // without it, blocked clients only poll
+  ScriptRunnerFactory scripts{};           // if it is empty, scripts are off in all keyspaces
+  CacheKeeper* caches = nullptr;           // needed if any keyspace is a cache
+  size_t memory_bytes_max = 0;             // of the node; 0: no limit
+  WakeupExchange* wakeups = nullptr;       // without it, blocked clients only poll
+  std::function<WallMicros()> wall_now{};  // for EXPIREAT and the like; if it is empty, `clock`'s
 };
 
 // One attempt at a request, at a node that has a replica of its partition.
@@ -37,6 +39,7 @@ struct Execution {
   size_t value_bytes_max = 0;
   bool allows_scripts = false;
   bool is_cache = false;
+  bool at_follower = false;  // as in CallOptions, if the request only reads
   // If set, the arguments of the request's one command are stored keys to evict.
   bool evicts = false;
   bool evicts_only_with_ttl = false;

@@ -65,7 +65,9 @@ void Executors::Execute(Execution execution) {
     Read(*std::move(view), /*linearizable=*/true, std::move(execution));
   } else {
     // A follower's refusal names the leader.
-    const CallOptions options{.deadline = execution.deadline};
+    const CallOptions options{.deadline = execution.deadline,
+                              .in_place = true,
+                              .at_follower = only_reads && execution.at_follower};
     parts_.host->Get(group, "", options,
                      [this, only_reads, execution = std::move(execution)](
                          const absl::StatusOr<ReadAnswer>& read) mutable {

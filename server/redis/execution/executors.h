@@ -34,7 +34,7 @@ class Executors final : public RedisEvictor {
   // Returns whether the request needs no executor, unless it meets a key that is due.
   [[nodiscard]] static bool OnlyReads(const internal::v1::ExecuteRequest& request);
 
-  // Serves any request linearizably, or fails if this node does not lead.
+  // Serves any request linearizably, or fails if that takes the leader and this is not it.
   void Execute(Execution execution);
   // Serves a request that only reads, with the staleness of `read`. See ReplicaHost::ViewAfter.
   void ReadAfter(const absl::StatusOr<ReadAnswer>& read, bool linearizable, Execution execution);

@@ -109,6 +109,17 @@ TEST_F(ExecutorsTest, LeaderWithoutALeaseAsksItsFollowers) {
   EXPECT_EQ(TextOf(read), "not done");
 }
 
+TEST_F(ExecutorsTest, OnlyAWriteThatLogsNothingPassesTheBarrier) {
+  ReplicaSpec spec = cluster_.SpecOf(1);
+  spec.lease_enabled = false;
+  cluster_.node(1).SetReplicas({spec});
+  cluster_.scheduler.RunFor(milliseconds(50));
+  EXPECT_EQ(Run(1, "SETNX a 1"), ":1\r\n");
+  EXPECT_TRUE(cluster_.barrier_messages.empty());
+  EXPECT_EQ(Run(1, "SETNX a 2"), ":0\r\n");
+  EXPECT_FALSE(cluster_.barrier_messages.empty());
+}
+
 TEST_F(ExecutorsTest, RetryGetsItsFirstRepliesFromTheNextLeader) {
   const ExecuteRequest small = Writes({"INCR n"});
   const ExecuteRequest large = Writes({"APPEND s 01234567890123456789", "GET s"});

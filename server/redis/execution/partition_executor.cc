@@ -63,6 +63,7 @@ uint64_t TimeForIds(const internal::v1::ReplicaMeta& meta) {
 
 struct PartitionExecutor::Draft {
   const ReplicaView& view;
+  bool is_confirmed = false;
   EvictedTimes evicted_times;
   uint64_t time_for_ids_us = 0;
   Batch batch{};
@@ -167,7 +168,7 @@ void PartitionExecutor::Advance() {
     return;
   }
   if (!queue_.empty()) {
-    chain_.needs_begin() ? BeginChain() : Confirm();
+    chain_.needs_begin() ? BeginChain() : TakeView();
   } else if (!slow_.empty()) {
     slow_turn_.StartAt(loop_, slow_ended_ + slow_took_, [this, self = shared_from_this()] {
       Post([] {});
@@ -223,10 +224,11 @@ void PartitionExecutor::BeginChain() {
       });
 }
 
-void PartitionExecutor::Confirm() {
+void PartitionExecutor::TakeView() {
   confirmed_ = queue_.size();
-  if (const auto view = parts_.host->TryLeaseView(group_)) {
-    RunBatch(*view);
+  const auto leased = parts_.host->TryLeaseView(group_);
+  if (const auto view = leased ? leased : parts_.host->TryUnconfirmedView(group_)) {
+    RunBatch(*view, /*is_confirmed=*/leased.has_value());
     if (!queue_.empty() || !slow_.empty()) {
       Post([] {});  // results, and other partitions, get their turn first
     }
@@ -237,12 +239,13 @@ void PartitionExecutor::Confirm() {
                    [this, self = shared_from_this()](const absl::StatusOr<ReadAnswer>& read) {
                      Post([this, view = read.ok() ? parts_.host->ViewAfter(*read) : read.status()] {
                        awaits_host_ = false;
-                       view.ok() ? RunBatch(*view) : FailQueued(view.status());
+                       view.ok() ? RunBatch(*view, /*is_confirmed=*/true)
+                                 : FailQueued(view.status());
                      });
                    });
 }
 
-void PartitionExecutor::RunBatch(const ReplicaView& view) {
+void PartitionExecutor::RunBatch(const ReplicaView& view, bool is_confirmed) {
   const auto meta = parts_.data->ReadMeta(*view.data, view.replica);
   if (!meta.ok()) {
     FailQueued(parts_.host->ReportUnreadable(group_, view.replica, meta.status()));
@@ -258,8 +261,10 @@ void PartitionExecutor::RunBatch(const ReplicaView& view) {
                 [&meta](const auto& write) { return write.second.entry <= meta->last_effects(); });
   overlay_.expired_through_us = meta->expired_through_us();
   overlay_.next = {.id = chain_.NextId()};
-  Draft draft{
-      .view = view, .evicted_times = EvictedTimes(*meta), .time_for_ids_us = TimeForIds(*meta)};
+  Draft draft{.view = view,
+              .is_confirmed = is_confirmed,
+              .evicted_times = EvictedTimes(*meta),
+              .time_for_ids_us = TimeForIds(*meta)};
   MonotonicTime now = parts_.clock->Now();
   const MonotonicTime ends = now + kBatchTimeMax;
   if (confirmed_ > 1 && (now < one_by_one_until_ || queue_.front().is_slow)) {
@@ -380,6 +385,7 @@ void PartitionExecutor::Propose(Draft draft) {
   }
   batch.id = overlay_.next.id;
   batch.is_logged = overlay_.next.bytes > 0 || !draft.sequences.empty();
+  batch.has_result_to_come = batch.is_logged || !draft.is_confirmed;
   batch.alive_until_us = overlay_.next.alive_until_us;
   batch.bytes += overlay_.next.bytes;
   if (batch.is_logged) {
@@ -395,8 +401,27 @@ void PartitionExecutor::Propose(Draft draft) {
             chain_.OnResult(id, std::move(result));
           });
         });
+  } else if (!draft.is_confirmed) {
+    ConfirmBatch(batch.id);
   }
   chain_.Add(std::move(batch));
+}
+
+void PartitionExecutor::ConfirmBatch(uint64_t id) {
+  parts_.host->Get(
+      group_, "", {.deadline = parts_.clock->Now() + kHostTimeout, .in_place = true},
+      [this, self = shared_from_this(), id, term = term_](const absl::StatusOr<ReadAnswer>& read) {
+        absl::StatusOr<WriteAnswer> result = WriteAnswer();
+        if (!read.ok()) {
+          result = read.status();
+        } else if (parts_.host->LedTerm(group_) != term) {
+          result = MakeError(kv::v1::REASON_NO_LEADER, kv::v1::OUTCOME_NOT_DONE,
+                             "the leader changed while the command ran");
+        }
+        Post([this, id, result = std::move(result)]() mutable {
+          chain_.OnResult(id, std::move(result));
+        });
+      });
 }
 
 void PartitionExecutor::Prefetch(Queued queued, ReplicaId replica, std::string missed_key) {

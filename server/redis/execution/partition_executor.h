@@ -71,9 +71,10 @@ class PartitionExecutor : public std::enable_shared_from_this<PartitionExecutor>
   // Returns when a request that begins `now` is undone as slow.
   [[nodiscard]] MonotonicTime QuickUntil(const Queued& queued, MonotonicTime now) const;
   void BeginChain();
-  // Obtains a linearizable view, and runs the requests that arrived before it was asked for.
-  void Confirm();
-  void RunBatch(const ReplicaView& view);
+  // Obtains a view, and runs the requests that arrived before it was asked for.
+  void TakeView();
+  // `is_confirmed` says that the view is known to be linearizable.
+  void RunBatch(const ReplicaView& view, bool is_confirmed);
   void RunOne(Queued queued, Draft* draft);
   [[nodiscard]] std::shared_ptr<ScriptRunner> ScriptsFor(const Execution& execution);
   // Has these collections swept once the request has been applied.
@@ -81,6 +82,8 @@ class PartitionExecutor : public std::enable_shared_from_this<PartitionExecutor>
   static void Hold(Execution execution, internal::v1::ExecuteResponse response, bool has_written,
                    Draft* draft);
   void Propose(Draft draft);
+  // Gives a batch without an entry its result, by checking that this replica still leads.
+  void ConfirmBatch(uint64_t id);
   void Prefetch(Queued queued, ReplicaId replica, std::string missed_key);
   void FailQueued(const absl::Status& why);
   // Enforces deadlines, and frees the memory of a former leader. Returns whether to go on.

@@ -71,7 +71,7 @@ absl::StatusOr<internal::v1::ExecuteResponse> SnapshotRecords::Run(Random* rando
     read_bytes_ = 0;
     checks_ = 0;
     environment.now_us = now_us_ = BeginCommand();
-    environment.wall_us = parts_.clock->WallNow();
+    environment.wall_us = parts_.wall_now ? parts_.wall_now() : parts_.clock->WallNow();
     execution_.evicts ? Evict(command, reply)
                       : response.set_next_slot(RunCommand(environment, command, reply, &cursor));
     if (!status().ok()) {

@@ -13,6 +13,7 @@
 #include "server/replication/applying/recovery.h"
 #include "server/replication/applying/rewrites.h"
 #include "server/runtime/log.h"
+#include "server/storage/staged_snapshot.h"
 
 namespace quorate {
 namespace {
@@ -79,8 +80,8 @@ MonotonicTime TimeZeroOf(const ApplyWork& work) {
 // An entry can be read before the rest of its work is applied. If the published group time were
 // behind that entry's, a read would report a longer ttl than was written.
 void CatchUpTime(const ApplyWork& work, GroupSlot* slot) {
-  if (work.time_runs_from && TimeZeroOf(work) < slot->time_zero.load(std::memory_order_relaxed)) {
-    slot->time_zero.store(TimeZeroOf(work), std::memory_order_relaxed);
+  if (work.time_runs_from) {
+    slot->CatchUpTime(TimeZeroOf(work));
   }
 }
 
@@ -295,6 +296,8 @@ void Applier::InstallSnapshot(ApplyWork& work) {
     return;
   }
   ReplicaState& replica = *work.replica;
+  context_->directory.FindOrMake(replica.group())->expired_through_us =
+      work.snapshot->meta().expired_through_us();
   absl::Status status = context_->data->InstallSnapshot(*work.snapshot);
   if (status.ok()) {
     status = ReloadState(*context_, &replica);
@@ -443,8 +446,9 @@ bool Applier::Commit() {
   for (const auto& [replica, slot] : in_batch_) {
     batch_.PutMeta(replica->replica(), replica->MetaToStore());
     context_->SawStamp(replica->meta().last_stamp());
-    // Before the store has it: no lease read may show a record that a scan has hidden.
+    // Before the store has it: no get in place may show a record that a scan has hidden.
     slot->expired_through_us = replica->meta().expired_through_us();
+    slot->is_storing = true;
   }
   HostMetrics& metrics = context_->metrics;
   if (!batch_.IsEmpty()) {
@@ -464,6 +468,7 @@ bool Applier::Commit() {
     }
     slot->closed = replica->IsClosed();
     slot->applied.Publish(replica->Position());
+    slot->is_storing = false;
     if (replica->is_cache()) {
       context_->caches->OnApplied(replica->group(), {.keys = replica->meta().cached_keys(),
                                                      .bytes = replica->meta().cached_bytes()});
@@ -582,6 +587,7 @@ void Applier::Notify(ApplyWork& work, Notices* notices) {
                        .index = applied,
                        .before_chunks = work.replica->IndexBeforeChunks(),
                        .last_stamp = work.replica->meta().last_stamp(),
+                       .wall_ms_max = work.replica->meta().wall_ms_max(),
                        .due_at = due_at,
                        .due_left = work.replica->due_left(),
                        .awaits_space = waiting != waiting_.end() && waiting->second.for_space,

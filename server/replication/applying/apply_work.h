@@ -33,6 +33,7 @@ struct AppliedNotice {
   raft::LogIndex index{};
   std::optional<raft::LogIndex> before_chunks{};  // ReplicaState::IndexBeforeChunks
   uint64_t last_stamp = 0;
+  uint64_t wall_ms_max = 0;  // as in ReplicaMeta
   // When the first row of the expiry index is due. Unset if the index is empty.
   std::optional<MonotonicTime> due_at{};
   bool due_left = false;      // ReplicaState::due_left

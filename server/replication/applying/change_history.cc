@@ -34,6 +34,17 @@ void DropOldRows(const HistoryStep& step, uint64_t age_us, internal::v1::ChangeH
 
 }  // namespace
 
+void SkipStop(uint64_t counted_us, HistoryPoint* before, internal::v1::ReplicaMeta* meta) {
+  if (meta->age_us() <= counted_us || !meta->has_history()) {
+    return;
+  }
+  const uint64_t stop_us = meta->age_us() - counted_us;
+  before->age_us += stop_us;
+  for (internal::v1::ChangeHistory::Mark& mark : *meta->mutable_history()->mutable_marks()) {
+    mark.set_age_us(mark.age_us() + stop_us);
+  }
+}
+
 void KeepChanges(const HistoryStep& step, internal::v1::ReplicaMeta* meta, ApplyBatch* batch) {
   if (step.keep_ms == 0) {
     if (meta->has_history()) {

@@ -31,6 +31,9 @@ struct HistoryStep {
 // and go into the same batch, so that the store and its snapshots always hold all the rows that
 // `meta->history()` promises.
 void KeepChanges(const HistoryStep& step, internal::v1::ReplicaMeta* meta, ApplyBatch* batch);
+// Keeps the history from ageing by a stop, in which nobody could read it. `counted_us` is the group
+// time that the entry would have had without the stop. Call it before KeepChanges.
+void SkipStop(uint64_t counted_us, HistoryPoint* before, internal::v1::ReplicaMeta* meta);
 
 }  // namespace quorate
 

@@ -142,7 +142,7 @@ bool NeedsPrefetch(const DataStore& data, const ReplicaState& replica, const Com
   // The previous ExpireCommand has read the first of these rows, so they are usually cached.
   return std::ranges::any_of(KeysDue(data, replica.replica(),
                                      {.from_us = replica.meta().next_due_us(),
-                                      .through_us = replica.meta().age_us() + command.elapsed_us(),
+                                      .through_us = replica.AgeAt(command),
                                       .rows_max = kExpirySampleRows}),
                              is_cold);
 }

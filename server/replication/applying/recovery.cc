@@ -243,6 +243,7 @@ absl::StatusOr<RecoveredReplica> RecoverReplica(HostContext& context, const Repl
   RETURN_IF_ERROR(LoadTransactions(context, state.get()));
   context.SawStamp(state->meta().last_stamp());
   GroupSlot* const slot = context.directory.FindOrMake(spec.group);
+  slot->expired_through_us = state->meta().expired_through_us();
   slot->applied.Publish(state->Position());
   PublishRequests(state->deduplication(), &slot->stats);
   return RecoveredReplica{.log = *std::move(log), .state = std::move(state)};

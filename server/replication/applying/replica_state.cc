@@ -27,6 +27,8 @@ using internal::v1::AppliedResult;
 using internal::v1::Command;
 
 constexpr uint32_t kFormatKnown = 1;
+// Limits one step of the group time by wall clocks to about ten years, so that it cannot overflow.
+constexpr uint64_t kStopMsMax = uint64_t{3650} * 24 * 3600 * 1000;
 
 absl::Status CheckKnown(const Command& command) {
   if (command.format() == 0) {
@@ -147,9 +149,15 @@ const Command* ReplicaState::Decode(const raft::Entry& entry, const Command* kno
   return scratch->ParseFromString(*entry.payload) ? scratch : nullptr;
 }
 
+uint64_t ReplicaState::AgeAt(const Command& command) const {
+  const bool has_stopped = meta_.wall_ms_max() != 0 && command.wall_ms_min() > meta_.wall_ms_max();
+  const uint64_t stop_ms =
+      has_stopped ? std::min(command.wall_ms_min() - meta_.wall_ms_max(), kStopMsMax) : 0;
+  return meta_.age_us() + (IsBeingLoaded() ? 0 : std::max(command.elapsed_us(), stop_ms * 1000));
+}
+
 bool ReplicaState::FindsOverdue(const Command& command) const {
-  return HasExpired(meta_.next_due_us(),
-                    HiddenThrough(meta_, command, meta_.age_us() + command.elapsed_us()));
+  return HasExpired(meta_.next_due_us(), HiddenThrough(meta_, command, AgeAt(command)));
 }
 
 absl::StatusOr<ReplicaState::Outcome> ReplicaState::Apply(const raft::Entry& entry,
@@ -160,20 +168,17 @@ absl::StatusOr<ReplicaState::Outcome> ReplicaState::Apply(const raft::Entry& ent
   QUORATE_CHECK(entry.index.value() == meta_.applied_index() + 1) << entry.index.value();
   absl::StatusOr<Outcome> outcome = Outcome{WriteAnswer{}};
   if (command != nullptr && command->has_chunk() && CheckKnown(*command).ok()) {
-    if (before_chunks_ == nullptr) {
-      before_chunks_ = std::make_unique<const internal::v1::ReplicaMeta>(MetaToStore());
-    }
-    Advance(entry);
+    PassChunk(entry);
     return outcome;
   }
-  const HistoryPoint before{.stamp = meta_.last_stamp(), .age_us = meta_.age_us()};
+  HistoryPoint before{.stamp = meta_.last_stamp(), .age_us = meta_.age_us()};
   const auto row = gathers_ ? std::make_shared<internal::v1::ChangeRow>() : nullptr;
   if (entry.kind == raft::EntryKind::kCommand) {
     if (command == nullptr) {
       return absl::InternalError("the command cannot be decoded");
     }
     // Before the command, which is remembered as of this age.
-    meta_.set_age_us(before.age_us + (IsBeingLoaded() ? 0 : command->elapsed_us()));
+    meta_.set_age_us(AgeAt(*command));
     uint64_t next_due_us = meta_.next_due_us();
     outcome = ApplyCounted(*command, entry.index.value(),
                            {.store = data,
@@ -193,6 +198,8 @@ absl::StatusOr<ReplicaState::Outcome> ReplicaState::Apply(const raft::Entry& ent
       return outcome;
     }
     meta_.set_next_due_us(next_due_us);
+    meta_.set_wall_ms_max(command->wall_ms_max());
+    SkipStop(before.age_us + command->elapsed_us(), &before, &meta_);
   }
   if (row != nullptr && row->changes_size() > 0) {
     row->set_stamp(meta_.last_stamp());
@@ -404,13 +411,17 @@ absl::StatusOr<ReplicaState::Outcome> ReplicaState::ApplyExpire(
 
 ReplicaState::Outcome ReplicaState::ApplyLoad(const internal::v1::LoadCommand& load, uint64_t stamp,
                                               const ReplicaData& data) {
-  if (load.after() <= meta_.loaded()) {
+  if (load.after() <= meta_.loaded() && meta_.loaded() != kAllLoaded) {
     for (const kv::v1::StoredRecord& record : load.records()) {
       if (record.number() > meta_.loaded()) {
         stamp = std::max(stamp, KeyWrites(data).Load(record));
       }
     }
     meta_.set_loaded(std::max(meta_.loaded(), load.through()));
+    if (meta_.loaded() == kAllLoaded && load.passed_us() != 0) {
+      meta_.set_age_us(meta_.age_us() + std::min(load.passed_us(), kStopMsMax * 1000));
+      meta_.set_expired_through_us(meta_.age_us());
+    }
   }
   meta_.set_last_stamp(stamp);
   WriteAnswer answer;
@@ -527,6 +538,13 @@ bool ReplicaState::StopsBeingSoleVoter(const raft::Entry& entry) const {
   };
   return entry.kind == raft::EntryKind::kConfig && is_alone(meta_.configuration()) &&
          !is_alone(*entry.payload);
+}
+
+void ReplicaState::PassChunk(const raft::Entry& entry) {
+  if (before_chunks_ == nullptr) {
+    before_chunks_ = std::make_unique<const internal::v1::ReplicaMeta>(MetaToStore());
+  }
+  Advance(entry);
 }
 
 void ReplicaState::Advance(const raft::Entry& entry) {

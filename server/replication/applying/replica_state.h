@@ -70,6 +70,8 @@ class ReplicaState {
     return command.has_expire();
   }
 
+  // Returns the group time of the command if it is applied next.
+  [[nodiscard]] uint64_t AgeAt(const internal::v1::Command& command) const;
   // Returns whether the command, if applied next, first removes its keys' overdue records.
   [[nodiscard]] bool FindsOverdue(const internal::v1::Command& command) const;
 
@@ -198,6 +200,8 @@ class ReplicaState {
 
   // Records the entry as applied: index, term, rolling hash.
   void Advance(const raft::Entry& entry);
+  // Does that for a chunk before the last.
+  void PassChunk(const raft::Entry& entry);
   // Adds the answers of the entry at `index` to the deduplication table and the batch.
   void Remember(internal::v1::RequestRow row, uint64_t index, ApplyBatch* batch);
   internal::v1::AppliedResult ApplyTrim(uint64_t before_us, ApplyBatch* batch);

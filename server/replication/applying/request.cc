@@ -12,7 +12,7 @@
 namespace quorate {
 namespace {
 
-constexpr size_t kTimesBytesMax = 22;  // tag and varint of each
+constexpr size_t kTimesBytesMax = 40;  // all that TakePayload appends
 // Limits the writes that share an entry. A larger entry would save little more.
 constexpr size_t kSharedEntryBytesMax = size_t{32} << 10;
 
@@ -50,6 +50,12 @@ Refusal Quarantined(std::string_view fault) {
           .message = fmt::format("this replica is quarantined: {}", fault)};
 }
 
+Refusal NotLeader(NodeId leader_node) {
+  return {.reason = kv::v1::REASON_NOT_LEADER,
+          .message = fmt::format("the leader is node {}", leader_node.value()),
+          .leader_node = leader_node};
+}
+
 Refusal ClosedForCutover() {
   return {
       .reason = kv::v1::REASON_NO_LEADER,
@@ -80,6 +86,18 @@ Refusal TooManyReads(uint32_t retry_delay_ms) {
           .retry_delay_ms = retry_delay_ms};
 }
 
+absl::Status ErrorOf(const Refusal& refusal, kv::v1::Outcome outcome) {
+  kv::v1::ErrorDetail detail;
+  detail.set_reason(refusal.reason);
+  detail.set_outcome(outcome);
+  detail.set_retry_delay_ms(refusal.retry_delay_ms);
+  detail.set_field(std::string(refusal.field));
+  if (!refusal.leader_node.IsZero()) {
+    detail.mutable_leader()->set_node_id(refusal.leader_node.value());
+  }
+  return MakeError(detail, refusal.message);
+}
+
 absl::Status RequestIdExpired() {
   return MakeError(kv::v1::REASON_REQUEST_ID_EXPIRED, kv::v1::OUTCOME_UNKNOWN,
                    "the request id is older than what the partition remembers: whether it was "
@@ -97,18 +115,9 @@ bool OpenRequest::Claim() {
 }
 
 void OpenRequest::Refuse(const Refusal& refusal) {
-  if (!Claim()) {
-    return;
+  if (Claim()) {
+    Finish(ErrorOf(refusal, OutcomeNow()));
   }
-  kv::v1::ErrorDetail detail;
-  detail.set_reason(refusal.reason);
-  detail.set_outcome(OutcomeNow());
-  detail.set_retry_delay_ms(refusal.retry_delay_ms);
-  detail.set_field(std::string(refusal.field));
-  if (!refusal.leader_node.IsZero()) {
-    detail.mutable_leader()->set_node_id(refusal.leader_node.value());
-  }
-  Finish(MakeError(detail, refusal.message));
 }
 
 const char* OpenRequest::WhyLate() const {
@@ -128,13 +137,15 @@ WriteRequest::WriteRequest(GroupId group, internal::v1::Command command, CallOpt
       sizes_(sizes),
       done_(std::move(done)) {
   command_.set_format(kCommandFormat);
-  command_.set_feature_level(kFeatureLevelOldest);
   bytes_ = Encode() + kTimesBytesMax;
 }
 
 size_t WriteRequest::Encode() {
+  command_.set_feature_level(kFeatureLevelOldest);
   command_.clear_stamp();
   command_.clear_elapsed_us();
+  command_.clear_wall_ms_min();
+  command_.clear_wall_ms_max();
   encoded_.clear();
   const size_t bytes = command_.ByteSizeLong();
   if (bytes > sizes_.whole_bytes_max && StoresValue(command_)) {
@@ -224,7 +235,8 @@ void WriteRequest::MarkRequestIdAhead() {
   AppendNumber(internal::v1::Command::kRequestIdIsAheadFieldNumber, 1, &encoded_);
 }
 
-std::shared_ptr<const std::string> WriteRequest::TakePayload(uint64_t stamp, uint64_t elapsed_us) {
+std::shared_ptr<const std::string> WriteRequest::TakePayload(uint64_t stamp, uint64_t elapsed_us,
+                                                             CommandWallTimes wall) {
   QUORATE_CHECK(!proposed());
   if (step_) {
     command_.SerializeToString(&encoded_);
@@ -234,6 +246,17 @@ std::shared_ptr<const std::string> WriteRequest::TakePayload(uint64_t stamp, uin
   if (elapsed_us > 0) {
     command_.set_elapsed_us(elapsed_us);
     AppendNumber(internal::v1::Command::kElapsedUsFieldNumber, elapsed_us, &encoded_);
+  }
+  if (wall.ms_max > 0) {
+    command_.set_wall_ms_max(wall.ms_max);
+    AppendNumber(internal::v1::Command::kWallMsMaxFieldNumber, wall.ms_max, &encoded_);
+  }
+  if (wall.ms_min > 0) {
+    command_.set_wall_ms_min(wall.ms_min);
+    AppendNumber(internal::v1::Command::kWallMsMinFieldNumber, wall.ms_min, &encoded_);
+    // An older build must stop here, since it would go on with another group time.
+    command_.set_feature_level(kStopsCountFrom);
+    AppendNumber(internal::v1::Command::kFeatureLevelFieldNumber, kStopsCountFrom, &encoded_);
   }
   return std::make_shared<const std::string>(std::move(encoded_));
 }

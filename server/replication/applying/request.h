@@ -19,6 +19,7 @@
 #include "server/replication/chunk_sizes.h"
 #include "server/replication/replica_answers.h"
 #include "server/replication/request_trace.h"
+#include "server/replication/standing.h"
 #include "server/storage/data_store.h"
 
 namespace quorate {
@@ -36,6 +37,7 @@ struct Refusal {
 };
 // Returns the refusal of a replica that `fault` has taken out of service.
 [[nodiscard]] Refusal Quarantined(std::string_view fault);
+[[nodiscard]] Refusal NotLeader(NodeId leader_node);
 // Returns the refusal of a replica that is fenced or unopened. All clients retry its reason.
 [[nodiscard]] Refusal ClosedForCutover();
 // Returns the refusal of a read that would wait until its replica has room to apply its log. All
@@ -47,6 +49,8 @@ inline constexpr uint32_t kQueueFullDelayMs = 20;
 // Returns the refusal for Raft's `error`: the leader is handing over, or its queue is full.
 [[nodiscard]] Refusal NotProposed(const absl::Status& error);
 [[nodiscard]] Refusal TooManyReads(uint32_t retry_delay_ms);
+
+[[nodiscard]] absl::Status ErrorOf(const Refusal& refusal, kv::v1::Outcome outcome);
 
 // The answer to a write whose request id may have left the deduplication table.
 [[nodiscard]] absl::Status RequestIdExpired();
@@ -99,6 +103,12 @@ class OpenRequest {
   std::atomic<bool> claimed_{false};
 };
 
+// Command.wall_ms_min and wall_ms_max.
+struct CommandWallTimes {
+  uint64_t ms_min = 0;
+  uint64_t ms_max = 0;
+};
+
 // A pending write and its encoded command.
 class WriteRequest final : public OpenRequest {
  public:
@@ -122,7 +132,8 @@ class WriteRequest final : public OpenRequest {
   // Sets Command.request_id_is_ahead. The worker calls it before TakePayload.
   void MarkRequestIdAhead();
   // Appends the time fields and returns the entry's payload. The worker calls it once.
-  [[nodiscard]] std::shared_ptr<const std::string> TakePayload(uint64_t stamp, uint64_t elapsed_us);
+  [[nodiscard]] std::shared_ptr<const std::string> TakePayload(uint64_t stamp, uint64_t elapsed_us,
+                                                               CommandWallTimes wall = {});
   // Returns the chunks of a large command, or none. TakePayload then has only the rest of it.
   [[nodiscard]] std::vector<std::shared_ptr<const std::string>> TakeChunks() {
     return std::exchange(chunks_, {});
@@ -222,7 +233,9 @@ class ReadRequest final : public OpenRequest {
     Callback<DigestAnswer> done;
   };
 
-  ReadRequest(GroupId group, CallOptions options, std::variant<Get, GetMany, Page, Digest> what)
+  using What = std::variant<Get, GetMany, Page, Digest>;
+
+  ReadRequest(GroupId group, CallOptions options, What what)
       : OpenRequest(group, options), what_(std::move(what)) {
     if (page() != nullptr && page()->query.applied_from) {
       applied_from = raft::LogIndex(*page()->query.applied_from);
@@ -252,13 +265,15 @@ class ReadRequest final : public OpenRequest {
   kv::v1::ServedBy served_by = kv::v1::SERVED_BY_LEADER_READ_INDEX;
   // If set, any replica that has applied this index may serve the read. Else it is linearizable.
   std::optional<raft::LogIndex> applied_from{};
+  // From the ReadBarrier. The worker takes it, so a read that has met a lock is confirmed again.
+  std::optional<ReadPass> pass{};
 
  private:
   void Finish(absl::Status error) override;
   // Reads change nothing.
   [[nodiscard]] kv::v1::Outcome OutcomeNow() const override { return kv::v1::OUTCOME_NOT_DONE; }
 
-  std::variant<Get, GetMany, Page, Digest> what_;
+  What what_;
 };
 
 }  // namespace quorate

@@ -13,10 +13,10 @@ namespace quorate {
 // Computes the next command's time fields: a stamp above all that this replica knows, and the time
 // since the previous command, which advances the group time.
 //
-// Group time must never run ahead of real time, whatever wall clocks do. So elapsed time is
+// While a group has a leader, no wall clock may put its time ahead of real time. So elapsed time is
 // measured on the local steady clock, from a moment when the previous command had certainly been
 // proposed: when it reached this log, directly or in a snapshot, or else when this replica started
-// (docs/decisions/0016-records-expire-by-the-log.md).
+// (docs/decisions/0016-records-expire-by-the-log.md). StopCounter adds the time before that start.
 //
 // The Group owns it and uses it on its thread. A proposal that Raft rejects does not change it.
 class CommandTimes {

@@ -49,6 +49,35 @@ bool FindsOldData(const ReadRequest& read, const ImpairedNodes& nodes, NodeId se
          !leader.IsZero() && !is_exhausted(leader) && !ImpairmentOf(nodes, leader).dead;
 }
 
+void OfferSnapshots(const std::vector<ReplicaId>& followers, const ReplicaSpec& spec,
+                    raft::RaftNode* leader, SnapshotInstaller* snapshots, MonotonicTime now) {
+  for (const ReplicaId follower : followers) {
+    if (const NodeId node = NodeOfMember(spec, follower); !node.IsZero()) {
+      snapshots->Offer({.group = spec.group,
+                        .from = spec.self,
+                        .to = follower,
+                        .leader_term = leader->term(),
+                        .to_read_replica = spec.IsReadReplica(follower)},
+                       node);
+    } else {
+      leader->ReportSnapshot(follower, std::nullopt, now);
+    }
+  }
+}
+
+std::vector<AppendBudget::Inflight> InflightOf(const raft::RaftNode& leader,
+                                               const ReplicaSpec& spec, const auto& is_exhausted) {
+  std::vector<AppendBudget::Inflight> parts;
+  for (const raft::InflightAppends& follower : leader.UnderWay()) {
+    // Nothing is sent to a follower whose node is unknown.
+    const NodeId node = NodeOfMember(spec, follower.follower);
+    if (!node.IsZero() && !is_exhausted(node) && (follower.bytes > 0 || follower.held_back)) {
+      parts.push_back({.node = node, .bytes = follower.bytes, .held_back = follower.held_back});
+    }
+  }
+  return parts;
+}
+
 }  // namespace
 
 Group::Group(HostContext* context, DeadlineQueue* deadlines, const ImpairedNodes* impaired,
@@ -106,6 +135,7 @@ void Group::UpdateSpec(ReplicaSpec spec) {
 
 void Group::Step(const raft::Message& message, MonotonicTime now) {
   if (InService() && TakeSpace(message)) {
+    stops_.Notice(message);
     node_.Step(message, now);
     leader_heard_ = message.from == node_.leader() ? now : leader_heard_;
   }
@@ -192,9 +222,7 @@ std::optional<Refusal> Group::WhyNotServed() const {
                                           spec_.partition, spec_.keyspace,
                                           node_.returning() ? kReturning : "")};
   }
-  return Refusal{.reason = kv::v1::REASON_NOT_LEADER,
-                 .message = fmt::format("the leader is node {}", leader.value()),
-                 .leader_node = leader};
+  return NotLeader(leader);
 }
 
 std::optional<Refusal> Group::WhyNotWritten(const WriteRequest& write) const {
@@ -271,13 +299,19 @@ void Group::Read(std::shared_ptr<ReadRequest> request, MonotonicTime now) {
     ReadApplied(std::move(request));
     return;
   }
+  if (const auto pass = std::exchange(request->pass, std::nullopt);
+      pass && pass->standing->replica == spec_.self && InService() && !reads_.WhyNoMore() &&
+      node_.LearnCommit(pass->index, pass->standing->term)) {
+    reads_.ServeWithPass(std::move(request), *pass);
+    return;
+  }
   node_.Wake(now);
   if (auto refusal = WhyNotServed(); refusal || (refusal = reads_.WhyNoMore())) {
     request->Refuse(*refusal);
     return;
   }
   slot_->lease.NoteWanted();
-  if (node_.CurrentLease(now)) {
+  if (node_.CurrentLease(now) && !stops_.lags()) {
     reads_.ServeUnderLease(std::move(request));
   } else {
     reads_.Gather(std::move(request));
@@ -354,11 +388,13 @@ void Group::OnApplied(AppliedNotice notice, MonotonicTime now) {
     before_chunks_ = notice.before_chunks;
     expiry_.OnApplied({.index = notice.index, .due_at = notice.due_at, .due_left = notice.due_left},
                       now);
+    stops_.OnApplied(notice);
   }
   if (notice.snapshot_installed) {
     snapshots_.OnInstalled();
   }
   node_.OnApplied(notice.index);
+  stops_.Update(times_.last_at(), now);
   if (!notice.fault.empty() && fault_.empty()) {
     SetFault(std::move(notice.fault), notice.damaged, now);
   }
@@ -401,6 +437,7 @@ void Group::Flush(MonotonicTime now, TurnOutput* out) {
     return;
   }
   ProposeGathered(now);
+  stops_.Update(times_.last_at(), now);
   StartReadRound(now);  // now, so that its heartbeats leave with this turn
   snapshots_.Flush(out);
   bool role_changed = false;
@@ -419,14 +456,12 @@ void Group::Flush(MonotonicTime now, TurnOutput* out) {
   EmitReads(now, out);
   log_compaction_.Flush(out);
   CountUnapplied();
-  // Do this before any message is sent: the lease must be gone before a vote for another leaves.
-  publisher_.PublishLease(spec_,
-                          fault_.empty() && IsLeader() ? node_.CurrentLease(now) : std::nullopt);
+  PublishForReads(now);  // before any message is sent, such as a vote for another leader
   PublishQuiet(now);
 }
 
 void Group::StartReadRound(MonotonicTime now) {
-  const uint64_t round = reads_.BeginRound();
+  const uint64_t round = stops_.lags() ? 0 : reads_.BeginRound();
   if (round == 0) {
     return;
   }
@@ -436,7 +471,7 @@ void Group::StartReadRound(MonotonicTime now) {
 }
 
 void Group::Emit(raft::Ready ready, MonotonicTime now, TurnOutput* out) {
-  OfferSnapshots(ready.snapshots_wanted, now);
+  OfferSnapshots(ready.snapshots_wanted, spec_, &node_, &snapshots_, now);
   for (const raft::Message& message : ready.messages) {
     if (const NodeId node = NodeOf(message.to); !node.IsZero()) {
       out->messages[node].push_back(samples_.Flag(EncodeRaftMessage(spec_.group, message)));
@@ -452,21 +487,6 @@ void Group::Emit(raft::Ready ready, MonotonicTime now, TurnOutput* out) {
   }
   TakeConfirmedReads(ready);
   backlog_.Add(std::move(ready.committed_entries));
-}
-
-void Group::OfferSnapshots(const std::vector<ReplicaId>& followers, MonotonicTime now) {
-  for (const ReplicaId follower : followers) {
-    if (const NodeId node = NodeOf(follower); !node.IsZero()) {
-      snapshots_.Offer({.group = spec_.group,
-                        .from = spec_.self,
-                        .to = follower,
-                        .leader_term = node_.term(),
-                        .to_read_replica = spec_.IsReadReplica(follower)},
-                       node);
-    } else {
-      node_.ReportSnapshot(follower, std::nullopt, now);
-    }
-  }
 }
 
 void Group::EmitSnapshot(raft::Ready& ready, TurnOutput* out) {
@@ -580,17 +600,9 @@ void Group::AllowAppends(const AppendBudget& budget) {
 }
 
 void Group::ReportInflight(AppendBudget* budget) const {
-  std::vector<AppendBudget::Inflight> parts;
-  if (InService() && IsLeader()) {
-    for (const raft::InflightAppends& follower : node_.UnderWay()) {
-      // Nothing is sent to a follower whose node is unknown.
-      const NodeId node = NodeOf(follower.follower);
-      if (!node.IsZero() && !IsExhausted(node) && (follower.bytes > 0 || follower.held_back)) {
-        parts.push_back({.node = node, .bytes = follower.bytes, .held_back = follower.held_back});
-      }
-    }
-  }
-  budget->Report(spec_.group, parts);
+  const auto is_exhausted = [this](NodeId node) { return IsExhausted(node); };
+  budget->Report(spec_.group, InService() && IsLeader() ? InflightOf(node_, spec_, is_exhausted)
+                                                        : std::vector<AppendBudget::Inflight>());
 }
 
 }  // namespace quorate

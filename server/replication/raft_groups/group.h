@@ -27,6 +27,7 @@
 #include "server/replication/raft_groups/recent_values.h"
 #include "server/replication/raft_groups/sampled_entries.h"
 #include "server/replication/raft_groups/snapshot_installer.h"
+#include "server/replication/raft_groups/stop_counter.h"
 #include "server/replication/raft_groups/turn_output.h"
 #include "server/replication/raft_groups/write_pause.h"
 #include "server/replication/snapshots/snapshot_route.h"
@@ -69,7 +70,7 @@ class Group : public std::enable_shared_from_this<Group> {
   // Lets the worker skip Flush after a Tick that produced no output, as most do not.
   [[nodiscard]] bool WantsFlush() const {
     return node_.HasReady() || log_compaction_.HasOutput() || backlog_.due() ||
-           writes_.HasGathered();
+           writes_.HasGathered() || stops_.lags();
   }
   // Publishes stats, and checks and truncates the log. Runs about once a second, less if quiet.
   void Maintain(MonotonicTime now);
@@ -153,7 +154,6 @@ class Group : public std::enable_shared_from_this<Group> {
   // Parts of Flush.
   void StartReadRound(MonotonicTime now);
   void Emit(raft::Ready ready, MonotonicTime now, TurnOutput* out);
-  void OfferSnapshots(const std::vector<ReplicaId>& followers, MonotonicTime now);
   void EmitSnapshot(raft::Ready& ready, TurnOutput* out);
   void EmitLogPart(raft::Ready& ready, TurnOutput* out);
   [[nodiscard]] bool IsBacklogAwaited() const;
@@ -164,6 +164,7 @@ class Group : public std::enable_shared_from_this<Group> {
   // These publish the replica's state (group_status.cc).
   void PublishStats(const raft::RaftStatus& raft);
   void PublishQuiet(MonotonicTime now);
+  void PublishForReads(MonotonicTime now);
 
   HostContext* const context_;
   const ImpairedNodes* const impaired_;
@@ -187,6 +188,7 @@ class Group : public std::enable_shared_from_this<Group> {
   mutable MonotonicTime frees_space_until_{};  // the space of recent Redis pops is back by then
 
   CommandTimes times_;
+  StopCounter stops_{context_, &spec_, &node_};
   ExpiryPace expiry_;
   InflightWrites writes_;
   InflightReads reads_;

@@ -7,6 +7,36 @@
 #include "server/runtime/log.h"
 
 namespace quorate {
+namespace {
+
+// Fills in whom the replica asks to confirm a read, if it can do that without its worker.
+void AddQuorum(const ReplicaSpec& spec, const raft::RaftNode& node, NodeId self_node,
+               Standing* standing) {
+  const raft::Configuration& configuration = node.configuration();
+  const size_t needed = configuration.voters.size() / 2;
+  // A cache's leader must see the reads, to know what to evict.
+  const bool follows = node.role() == raft::Role::kFollower && needed == 1 && !spec.IsCache();
+  if (!(standing->leads || follows) || spec.group.IsZero() || !configuration.outgoing.empty() ||
+      !std::ranges::contains(configuration.voters, spec.self)) {
+    return;
+  }
+  for (const ReplicaId voter : configuration.voters) {
+    const NodeId voters_node = NodeOfMember(spec, voter);
+    if (voters_node != self_node && !voters_node.IsZero() &&
+        (standing->leads || voter == node.leader())) {
+      standing->asked.emplace_back(voter, voters_node);
+    }
+  }
+  // Each node prefers the next higher one, which spreads the questions.
+  std::ranges::sort(standing->asked, {}, [self_node](const auto& each) {
+    return std::pair(each.second < self_node, each.second);
+  });
+  if (standing->asked.size() >= needed) {
+    standing->needed = needed;
+  }
+}
+
+}  // namespace
 
 void GroupPublisher::PublishRole(raft::Role role, raft::Term term) {
   slot_->stats.role.store(RoleOf(role), std::memory_order_relaxed);
@@ -38,6 +68,24 @@ void GroupPublisher::PublishLease(const ReplicaSpec& spec,
     slot_->lease.Publish(spec.self, spec.placement_epoch, lease->expires);
   } else {
     slot_->lease.Withdraw();
+  }
+}
+
+void GroupPublisher::PublishStanding(const ReplicaSpec& spec, const raft::RaftNode& node,
+                                     Fitness fitness) {
+  if (!fitness.is_in_service) {
+    slot_->standing = standing_ = nullptr;
+    return;
+  }
+  Standing standing{.replica = spec.self,
+                    .term = node.term(),
+                    .leads = node.HasAppliedOwnTerm() && !fitness.holds_reads,
+                    .uses_lease = spec.lease_enabled};
+  if (standing.leads || !fitness.is_impaired) {
+    AddQuorum(spec, node, self_node_, &standing);
+  }
+  if (standing_ == nullptr || *standing_ != standing) {
+    slot_->standing = standing_ = std::make_shared<const Standing>(std::move(standing));
   }
 }
 
@@ -98,6 +146,7 @@ void GroupPublisher::Withdraw() {
   Unlist();
   PublishQuiet(false);
   slot_->lease.Withdraw();
+  slot_->standing = standing_ = nullptr;
   slot_->leader_node.store(NodeId(), std::memory_order_relaxed);
   slot_->led_term = 0;
   slot_->stats.role.store(kv::v1::REPLICA_ROLE_UNSPECIFIED, std::memory_order_relaxed);

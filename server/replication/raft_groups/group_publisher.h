@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <vector>
 
@@ -14,8 +15,8 @@
 
 namespace quorate {
 
-// Publishes a replica's role, leader, lease and stats in its GroupSlot, and lists it in the node's
-// QuietGroupIndex while it is quiet. The Group owns it and uses it on its thread.
+// Publishes a replica's role, leader, lease, standing and stats in its GroupSlot, and lists it in
+// the node's QuietGroupIndex while it is quiet. The Group owns it and uses it on its thread.
 class GroupPublisher {
  public:
   // `self_node` is only used in log events.
@@ -28,6 +29,13 @@ class GroupPublisher {
   void PublishLeader(NodeId node, raft::Term term);
   // Withdraws the lease if `lease` is unset.
   void PublishLease(const ReplicaSpec& spec, const std::optional<raft::Lease>& lease);
+  // What the Standing depends on, besides the spec and the Raft core.
+  struct Fitness {
+    bool is_in_service = false;
+    bool holds_reads = false;
+    bool is_impaired = false;  // its node is slow, or its disk is exhausted
+  };
+  void PublishStanding(const ReplicaSpec& spec, const raft::RaftNode& node, Fitness fitness);
   void PublishQuarantined();
 
   // The stats that do not come from the Raft core.
@@ -63,6 +71,7 @@ class GroupPublisher {
   const NodeId self_node_;
   raft::Term counted_term_;  // the term of the last election counted
   std::optional<Listed> listed_;
+  std::shared_ptr<const Standing> standing_;  // as in the slot
 };
 
 }  // namespace quorate

@@ -13,6 +13,16 @@ void Group::PublishStats(const raft::RaftStatus& raft) {
       {.log_bytes = log_->ByteSize(), .open_writes = writes_.size(), .open_reads = reads_.size()});
 }
 
+void Group::PublishForReads(MonotonicTime now) {
+  const bool serves = fault_.empty() && !stops_.lags();
+  publisher_.PublishLease(spec_, serves ? node_.CurrentLease(now) : std::nullopt);
+  const Impairment own = ImpairmentOf(*impaired_, self_node_);
+  publisher_.PublishStanding(spec_, node_,
+                             {.is_in_service = fault_.empty(),
+                              .holds_reads = stops_.lags(),
+                              .is_impaired = own.slow || own.disk.level == DiskLevel::kExhausted});
+}
+
 void Group::PublishQuiet(MonotonicTime now) {
   const NodeId leader_node = IsLeader() ? NodeId() : NodeOf(node_.leader());
   if (quiet() && !IsLeader() && leader_node.IsZero()) {

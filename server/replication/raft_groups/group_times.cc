@@ -65,6 +65,7 @@ absl::StatusOr<raft::LogIndex> Group::Propose(WriteRequest& request, MonotonicTi
       !spec_.group.IsZero()) {
     return absl::UnavailableError("the cluster waits until all its nodes are upgraded");
   }
+  ASSIGN_OR_RETURN(const CommandWallTimes wall, stops_.TimesOfNext(now));
   const uint64_t stamp = times_.Stamp(context_->runtime.clock->WallNow());
   // Clients learn the cluster's time from the newest stamp of any group.
   const uint64_t now_us =
@@ -73,7 +74,7 @@ absl::StatusOr<raft::LogIndex> Group::Propose(WriteRequest& request, MonotonicTi
       !IsGroupOfOwner(spec_.group)) {
     request.MarkRequestIdAhead();
   }
-  auto payload = request.TakePayload(stamp, times_.ElapsedMicros(now));
+  auto payload = request.TakePayload(stamp, times_.ElapsedMicros(now), wall);
   Payloads chunks = request.TakeChunks();
   // The log does not show these bytes yet.
   const size_t later = (chunks.empty() ? 0 : request.bytes()) + request.rewritten_bytes.value_or(0);
@@ -89,6 +90,7 @@ absl::StatusOr<raft::LogIndex> Group::Propose(WriteRequest& request, MonotonicTi
                                                        : node_.ProposeChunks(chunks, now));
   recent_values_.Add(request.command(), position.index);
   times_.Proposed(stamp, now);
+  stops_.OnProposed(position.index);
   request.counted_until = times_.last_at();
   context_->SawStamp(stamp);
   request.MarkProposed(position.term, position.index);
@@ -109,8 +111,9 @@ std::optional<ExpiryRequest> Group::NextExpiryRequest(MonotonicTime now) const {
   const auto membership = spec_.moving                ? kMoving
                           : spec_.members.size() == 1 ? kSoleReplica
                                                       : kStable;
+  const auto logged_at = stops_.WantsCommand() ? now - ExpiryPace::kLogTimeEvery : times_.last_at();
   return InService() && IsLeader() && !pause_.HoldsWrites()
-             ? expiry_.NextRequest(node_.term(), times_.last_at(), membership, now)
+             ? expiry_.NextRequest(node_.term(), logged_at, membership, now)
              : std::nullopt;
 }
 

@@ -1,19 +1,22 @@
 #include "server/replication/replica_host.h"
 
 #include <algorithm>
+#include <chrono>
 #include <utility>
+#include <variant>
 
 #include "common/check.h"
 #include "fmt/format.h"
 #include "proto/error_detail.h"
 #include "server/replication/applying/apply.h"
 #include "server/replication/applying/command_keys.h"
-#include "server/replication/applying/lease_get.h"
+#include "server/replication/applying/in_place_get.h"
 #include "server/replication/host_context.h"
 #include "server/replication/raft_groups/raft_codec.h"
 #include "server/replication/raft_groups/replica_set.h"
 #include "server/replication/raft_groups/status_query.h"
 #include "server/replication/raft_groups/worker.h"
+#include "server/replication/read_barrier.h"
 #include "server/replication/snapshots/snapshot_exchange.h"
 #include "server/runtime/log.h"
 #include "server/storage/data_store.h"
@@ -24,12 +27,28 @@
 namespace quorate {
 namespace {
 
+// A follower that takes longer to apply the leader's index, or to read, leaves the read to that.
+constexpr Duration kFollowerReadTimeMax = std::chrono::milliseconds(100);
+
+// Makes every failure of a read a refusal that names the leader.
+void RedirectFailures(NodeId leader, ReadRequest::What* what) {
+  std::visit(
+      [leader](auto& read) {
+        read.done = [leader, done = std::move(read.done)](auto answer) mutable {
+          answer.ok() ? done(std::move(answer))
+                      : done(ErrorOf(NotLeader(leader), kv::v1::OUTCOME_NOT_DONE));
+        };
+      },
+      *what);
+}
+
 // Wires workers, apply loops and directory together.
 class ReplicaHostImpl final : public ReplicaHost {
  public:
   ReplicaHostImpl(const Runtime& runtime, const Options& options, const Parts& parts)
       : context_(std::make_shared<HostContext>(runtime, options, parts)),
-        pages_(std::make_shared<PageReader>(context_.get())) {
+        pages_(std::make_shared<PageReader>(context_.get())),
+        barrier_(std::make_shared<ReadBarrier>(context_)) {
     QUORATE_CHECK(!runtime.workers.empty() && !runtime.apply.empty());
     // Capturing `this` is safe: the exchange makes no calls after its Close returns.
     snapshots_ = std::make_shared<SnapshotExchange>(
@@ -79,6 +98,9 @@ class ReplicaHostImpl final : public ReplicaHost {
   void OnRemembered(const PeerMemory& memory) override;
   void StepRaft(NodeId from_node, std::vector<internal::v1::RaftMessage> messages) override;
   void StepSnapshot(NodeId from_node, internal::v1::SnapshotMessage message) override;
+  void StepBarrier(NodeId from_node, const internal::v1::BarrierMessage& message) override {
+    barrier_->OnMessage(from_node, message);
+  }
   void Write(GroupId group, internal::v1::Command command, CallOptions options,
              Callback<WriteAnswer> done) override;
   void ProposeCluster(internal::v1::ClusterCommand command, MonotonicTime deadline,
@@ -98,6 +120,7 @@ class ReplicaHostImpl final : public ReplicaHost {
     context_->readers->Post({.kind = ReaderPool::Kind::kChanges}, std::move(read));
   }
   std::optional<ReplicaView> TryLeaseView(GroupId group) override;
+  std::optional<ReplicaView> TryUnconfirmedView(GroupId group) override;
   absl::StatusOr<ReplicaView> ViewAfter(const ReadAnswer& read) override;
   void PostRead(GroupId group, bool slow, Task read) override;
   absl::Status ReportUnreadable(GroupId group, ReplicaId replica,
@@ -162,13 +185,18 @@ class ReplicaHostImpl final : public ReplicaHost {
   }
 
  private:
+  // Serves a linearizable read, with a pass of the barrier if it gets one.
+  void Read(GroupId group, CallOptions options, ReadRequest::What what);
   void Enqueue(std::shared_ptr<ReadRequest> request);
+  // Returns null unless the local replica leads, and may serve reads.
+  [[nodiscard]] std::shared_ptr<const Standing> LeadersStanding(GroupId group) const;
   void EnqueueWhenCacheHasRoom(std::shared_ptr<WriteRequest> request);
   [[nodiscard]] ReplicaView ViewOf(const GroupSlot& slot, ReplicaId replica) const;
   void Wake(const std::vector<QuietGroup>& groups, Worker::WakeCall call);
 
   const std::shared_ptr<HostContext> context_;
   const std::shared_ptr<PageReader> pages_;
+  const std::shared_ptr<ReadBarrier> barrier_;
   std::vector<std::shared_ptr<Worker>> workers_;
   std::shared_ptr<ReplicaSet> replicas_;
   std::shared_ptr<SnapshotExchange> snapshots_;
@@ -194,6 +222,7 @@ void ReplicaHostImpl::Stop() {
   for (const auto& worker : workers_) {
     worker->Close();
   }
+  barrier_->Close();
   for (const auto& worker : workers_) {
     worker->applier().Close();
   }
@@ -314,12 +343,19 @@ void ReplicaHostImpl::ProposeCluster(internal::v1::ClusterCommand command, Monot
 
 void ReplicaHostImpl::Get(GroupId group, std::string key, CallOptions options,
                           Callback<ReadAnswer> done) {
-  Enqueue(std::make_shared<ReadRequest>(
-      group, options, ReadRequest::Get{.key = std::move(key), .done = std::move(done)}));
+  Read(group, options, ReadRequest::Get{.key = std::move(key), .done = std::move(done)});
 }
 
 void ReplicaHostImpl::GetApplied(GroupId group, std::string key, uint64_t from_index,
                                  CallOptions options, Callback<ReadAnswer> done) {
+  // A follower's worker first hands over the entries that wait for its next tick.
+  if (auto standing = options.in_place ? LeadersStanding(group) : nullptr) {
+    const ReadPass pass{.standing = std::move(standing), .index = raft::LogIndex(from_index)};
+    if (auto answer = GetWithPass(*context_, group, key, pass, kv::v1::SERVED_BY_REPLICA)) {
+      done(*std::move(answer));
+      return;
+    }
+  }
   auto request = std::make_shared<ReadRequest>(
       group, options, ReadRequest::Get{.key = std::move(key), .done = std::move(done)});
   request->applied_from = raft::LogIndex(from_index);
@@ -328,16 +364,36 @@ void ReplicaHostImpl::GetApplied(GroupId group, std::string key, uint64_t from_i
 
 void ReplicaHostImpl::GetMany(GroupId group, std::vector<std::string> keys, size_t bytes_max,
                               CallOptions options, Callback<std::vector<ReadAnswer>> done) {
-  Enqueue(std::make_shared<ReadRequest>(
-      group, options,
-      ReadRequest::GetMany{
-          .keys = std::move(keys), .bytes_max = bytes_max, .done = std::move(done)}));
+  Read(group, options,
+       ReadRequest::GetMany{
+           .keys = std::move(keys), .bytes_max = bytes_max, .done = std::move(done)});
 }
 
 void ReplicaHostImpl::ReadPage(GroupId group, PageQuery query, CallOptions options,
                                Callback<PageAnswer> done) {
-  Enqueue(std::make_shared<ReadRequest>(
-      group, options, ReadRequest::Page{.query = std::move(query), .done = std::move(done)}));
+  ReadRequest::Page page{.query = std::move(query), .done = std::move(done)};
+  page.query.applied_from ? Enqueue(std::make_shared<ReadRequest>(group, options, std::move(page)))
+                          : Read(group, options, std::move(page));
+}
+
+void ReplicaHostImpl::Read(GroupId group, CallOptions options, ReadRequest::What what) {
+  auto serve = [this, group, options,
+                what = std::move(what)](std::optional<ReadPass> pass) mutable {
+    if (auto* const get = std::get_if<ReadRequest::Get>(&what); get && pass && options.in_place) {
+      if (auto answer = GetWithPass(*context_, group, get->key, *pass, pass->served_by())) {
+        get->done(*std::move(answer));
+        return;
+      }
+    }
+    if (pass && !pass->standing->leads) {
+      options.deadline = std::min(options.deadline, context_->Now() + kFollowerReadTimeMax);
+      RedirectFailures(pass->standing->asked.front().second, &what);
+    }
+    auto request = std::make_shared<ReadRequest>(group, options, std::move(what));
+    request->pass = std::move(pass);
+    Enqueue(std::move(request));
+  };
+  barrier_->Await(group, options, std::move(serve));
 }
 
 void ReplicaHostImpl::Digest(GroupId group, CallOptions options, Callback<DigestAnswer> done) {
@@ -370,13 +426,33 @@ std::optional<ReplicaView> ReplicaHostImpl::TryLeaseView(GroupId group) {
       .value_or(std::nullopt);
 }
 
+std::shared_ptr<const Standing> ReplicaHostImpl::LeadersStanding(GroupId group) const {
+  const GroupSlot* const slot = context_->directory.Find(group);
+  auto standing = slot == nullptr ? nullptr : slot->standing.load();
+  return standing != nullptr && standing->leads ? standing : nullptr;
+}
+
+std::optional<ReplicaView> ReplicaHostImpl::TryUnconfirmedView(GroupId group) {
+  const auto standing = LeadersStanding(group);
+  if (standing == nullptr) {
+    return std::nullopt;
+  }
+  auto view = ViewAfter({.group = group, .replica = standing->replica});
+  return view.ok() ? std::optional(*std::move(view)) : std::nullopt;
+}
+
 absl::StatusOr<ReplicaView> ReplicaHostImpl::ViewAfter(const ReadAnswer& read) {
   const GroupSlot& slot = *context_->directory.Find(read.group);
   if (slot.closed) {
-    const Refusal refusal = ClosedForCutover();
-    return MakeError(refusal.reason, kv::v1::OUTCOME_NOT_DONE, refusal.message);
+    return ErrorOf(ClosedForCutover(), kv::v1::OUTCOME_NOT_DONE);
   }
-  return ViewOf(slot, read.replica);
+  ReplicaView view = ViewOf(slot, read.replica);
+  // A replica leaves service before its data is deleted.
+  if (const auto standing = slot.standing.load(); !standing || standing->replica != read.replica) {
+    return MakeError(kv::v1::REASON_WRONG_NODE, kv::v1::OUTCOME_NOT_DONE,
+                     "the replica here has left service");
+  }
+  return view;
 }
 
 void ReplicaHostImpl::PostRead(GroupId group, bool slow, Task read) {

@@ -36,6 +36,12 @@ void InflightReads::ServeAsApplied(std::shared_ptr<ReadRequest> read) {
   confirmed_[*read->applied_from].push_back(std::move(read));
 }
 
+void InflightReads::ServeWithPass(std::shared_ptr<ReadRequest> read, const ReadPass& pass) {
+  Accept(read);
+  read->served_by = pass.served_by();
+  confirmed_[pass.index].push_back(std::move(read));
+}
+
 uint64_t InflightReads::BeginRound() {
   if (gathered_.empty()) {
     return 0;

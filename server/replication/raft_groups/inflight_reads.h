@@ -36,6 +36,8 @@ class InflightReads {
   void ServeUnderLease(std::shared_ptr<ReadRequest> read);
   // Accepts a read that only waits until this replica has applied its `applied_from`.
   void ServeAsApplied(std::shared_ptr<ReadRequest> read);
+  // Accepts a read that the ReadBarrier has confirmed.
+  void ServeWithPass(std::shared_ptr<ReadRequest> read, const ReadPass& pass);
 
   // Moves the gathered reads into a new round. Returns the round's unique ReadIndex context, or
   // zero if there are no reads.

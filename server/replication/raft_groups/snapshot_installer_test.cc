@@ -30,6 +30,7 @@ class SnapshotSeatTest : public ::testing::Test, public ReplicaTransport {
   }
   ~SnapshotSeatTest() override { exchange_->Close(); }
 
+  void SendBarrier(NodeId /*node_id*/, internal::v1::BarrierMessage /*message*/) override {}
   void SendRaft(NodeId, std::vector<internal::v1::RaftMessage>) override {}
   void SendSnapshot(NodeId, internal::v1::SnapshotMessage message) override {
     taken_.push_back(message.end().complete());

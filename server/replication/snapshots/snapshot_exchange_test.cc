@@ -73,6 +73,7 @@ class End final : public ReplicaTransport {
     arrived.clear();
   }
 
+  void SendBarrier(NodeId /*node_id*/, internal::v1::BarrierMessage /*message*/) override {}
   void SendRaft(NodeId /*to*/, std::vector<internal::v1::RaftMessage> /*messages*/) override {}
   void SendSnapshot(NodeId to, internal::v1::SnapshotMessage message) override {
     network_->emplace_back(to, std::move(message));

@@ -1,5 +1,5 @@
-// Reads without a lease: the leader asks a majority whether it still is one, and waits until it has
-// applied what was committed when the read came.
+// Reads without a lease: the leader asks a majority whether it still is one. If the read barrier
+// does not do that, it waits until it has applied what was committed when the read came.
 #include <string>
 
 #include "gtest/gtest.h"
@@ -49,14 +49,15 @@ TEST_F(ReadIndexTest, ServesWhatWasAcknowledgedAndNothingWhenCutOff) {
 }
 
 // Method: the others commit a write that the leader's own disk does not hold yet, so that it is not
-// applied when a read comes. Oracle: the read waits, and sees it. Else a new leader that is behind
-// with applying would not show what its predecessor acknowledged.
+// applied when a read comes that has no time for the barrier. Oracle: the read waits, and sees
+// it. Else a new leader that is behind with applying would not show what its predecessor
+// acknowledged.
 TEST_F(ReadIndexTest, WaitsForAllThatWasCommittedBeforeIt) {
   cluster_.node(1).log_loop->Pause();
   cluster_.Put(1, {.key = "k", .value = "new"});
   cluster_.scheduler.RunFor(milliseconds(100));
-  const auto read = cluster_.Get(1, "k");
-  cluster_.scheduler.RunFor(milliseconds(100));
+  const auto read = cluster_.Get(1, "k", milliseconds(70));
+  cluster_.scheduler.RunFor(milliseconds(50));
   EXPECT_FALSE(read->answer.has_value());
   cluster_.node(1).log_loop->Resume();
   const auto answer = cluster_.Await(read);

@@ -53,6 +53,7 @@ class Answers {
 // Groups of one replica have nobody to write to.
 class NoMail final : public ReplicaTransport {
  public:
+  void SendBarrier(NodeId /*node_id*/, internal::v1::BarrierMessage /*message*/) override {}
   void SendRaft(NodeId /*node_id*/, std::vector<internal::v1::RaftMessage> /*messages*/) override {}
   void SendSnapshot(NodeId /*node_id*/, internal::v1::SnapshotMessage /*message*/) override {}
 };

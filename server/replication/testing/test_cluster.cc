@@ -44,14 +44,12 @@ void FailingLogWriter::Release() {
 // ---- One node.
 
 TestNode::TestNode(NodeId node_id, ManualScheduler* scheduler, const ReplicaHost::Options& options,
-                   std::function<void(NodeId, std::vector<internal::v1::RaftMessage>)> send,
-                   std::function<void(NodeId, internal::v1::SnapshotMessage)> send_snapshot)
+                   TestCluster* network)
     : id(node_id),
       clock(scheduler),
       scheduler_(scheduler),
       options_(options),
-      send_(std::move(send)),
-      send_snapshot_(std::move(send_snapshot)),
+      network_(network),
       env_(rocksdb::NewMemEnv(rocksdb::Env::Default())) {
   QUORATE_CHECK(env_->CreateDirIfMissing("/node").ok());
 }
@@ -125,6 +123,29 @@ void TestNode::Stop() {
   data.reset();
 }
 
+void TestNode::SendRaft(NodeId to, std::vector<internal::v1::RaftMessage> messages) {
+  network_->messages_sent_ += messages.size();
+  if (network_->on_message) {
+    std::ranges::for_each(messages, std::ref(network_->on_message));
+  }
+  network_->Deliver(id, to, [from = id, messages = std::move(messages)](ReplicaHost& at) mutable {
+    at.StepRaft(from, std::move(messages));
+  });
+}
+
+void TestNode::SendSnapshot(NodeId to, internal::v1::SnapshotMessage message) {
+  network_->Deliver(id, to, [from = id, message = std::move(message)](ReplicaHost& at) mutable {
+    at.StepSnapshot(from, std::move(message));
+  });
+}
+
+void TestNode::SendBarrier(NodeId to, internal::v1::BarrierMessage message) {
+  network_->barrier_messages.emplace_back(to, message);
+  network_->Deliver(id, to, [from = id, message = std::move(message)](ReplicaHost& at) {
+    at.StepBarrier(from, message);
+  });
+}
+
 void TestNode::LoseData() {
   QUORATE_CHECK(!up());
   std::vector<std::string> files;
@@ -181,15 +202,7 @@ void TestNode::Damage(const std::string& store, const std::string& record) {
 
 TestCluster::TestCluster(size_t nodes, const ReplicaHost::Options& options) {
   for (uint64_t number = 1; number <= nodes; ++number) {
-    const NodeId id(number);
-    nodes_.push_back(std::make_unique<TestNode>(
-        id, &scheduler, options,
-        [this, id](NodeId to, std::vector<internal::v1::RaftMessage> messages) {
-          Send(id, to, std::move(messages));
-        },
-        [this, id](NodeId to, internal::v1::SnapshotMessage message) {
-          SendSnapshot(id, to, std::move(message));
-        }));
+    nodes_.push_back(std::make_unique<TestNode>(NodeId(number), &scheduler, options, this));
     nodes_.back()->Start();
   }
   Beat();
@@ -215,31 +228,13 @@ void TestCluster::Beat() {
   network_.PostAt(scheduler.Now() + std::chrono::milliseconds(500), [this] { Beat(); });
 }
 
-void TestCluster::Send(NodeId from, NodeId to, std::vector<internal::v1::RaftMessage> messages) {
-  messages_sent_ += messages.size();
-  if (on_message) {
-    for (const auto& message : messages) {
-      on_message(message);
-    }
-  }
+void TestCluster::Deliver(NodeId from, NodeId to, absl::AnyInvocable<void(ReplicaHost&)> step) {
   network_.PostAt(
       scheduler.Now() + std::chrono::milliseconds(1),
-      [this, from, to, messages = std::move(messages)]() mutable {
-        if (isolated_.contains(from) || isolated_.contains(to) || !node(to.value()).up()) {
-          return;
+      [this, from, to, step = std::move(step)]() mutable {
+        if (!isolated_.contains(from) && !isolated_.contains(to) && node(to.value()).up()) {
+          step(*node(to.value()).host);
         }
-        node(to.value()).host->StepRaft(from, std::move(messages));
-      });
-}
-
-void TestCluster::SendSnapshot(NodeId from, NodeId to, internal::v1::SnapshotMessage message) {
-  network_.PostAt(
-      scheduler.Now() + std::chrono::milliseconds(1),
-      [this, from, to, message = std::move(message)]() mutable {
-        if (isolated_.contains(from) || isolated_.contains(to) || !node(to.value()).up()) {
-          return;
-        }
-        node(to.value()).host->StepSnapshot(from, std::move(message));
       });
 }
 

@@ -90,11 +90,12 @@ class NodeClock final : public Clock {
   mutable Duration jump_{0};
 };
 
+class TestCluster;
+
 class TestNode final : public ReplicaTransport, public ReplicaListener {
  public:
   TestNode(NodeId id, ManualScheduler* scheduler, const ReplicaHost::Options& options,
-           std::function<void(NodeId to, std::vector<internal::v1::RaftMessage>)> send,
-           std::function<void(NodeId to, internal::v1::SnapshotMessage)> send_snapshot);
+           TestCluster* network);
   ~TestNode() override { Stop(); }
 
   // Opens the stores and the host; again after Stop.
@@ -114,12 +115,9 @@ class TestNode final : public ReplicaTransport, public ReplicaListener {
     host->SetReplicas(std::move(specs));
   }
 
-  void SendRaft(NodeId to, std::vector<internal::v1::RaftMessage> messages) override {
-    send_(to, std::move(messages));
-  }
-  void SendSnapshot(NodeId to, internal::v1::SnapshotMessage message) override {
-    send_snapshot_(to, std::move(message));
-  }
+  void SendRaft(NodeId to, std::vector<internal::v1::RaftMessage> messages) override;
+  void SendSnapshot(NodeId to, internal::v1::SnapshotMessage message) override;
+  void SendBarrier(NodeId to, internal::v1::BarrierMessage message) override;
   void OnSettled(GroupId /*group*/, uint64_t placement_epoch,
                  const std::vector<ReplicaId>& voters) override {
     settled_epoch = placement_epoch;
@@ -161,8 +159,7 @@ class TestNode final : public ReplicaTransport, public ReplicaListener {
 
   ManualScheduler* const scheduler_;
   const ReplicaHost::Options options_;
-  const std::function<void(NodeId, std::vector<internal::v1::RaftMessage>)> send_;
-  const std::function<void(NodeId, internal::v1::SnapshotMessage)> send_snapshot_;
+  TestCluster* const network_;
   std::unique_ptr<rocksdb::Env> env_;
   std::vector<std::unique_ptr<ManualLoop>> loops_;  // of all lives
   std::vector<ReplicaSpec> specs_;
@@ -234,16 +231,20 @@ class TestCluster {
   [[nodiscard]] uint64_t MessagesSent() const { return messages_sent_; }
   // Called with each of them as it is sent.
   std::function<void(const internal::v1::RaftMessage&)> on_message;
+  // The messages of the read barrier so far, with their receivers.
+  std::vector<std::pair<NodeId, internal::v1::BarrierMessage>> barrier_messages;
 
   ManualScheduler scheduler;
 
  private:
+  friend class TestNode;
+
   // It holds a lease, or leads quietly.
   static bool Leads(TestNode& node);
   // Node heartbeats, as far as quiet groups need them: twice a second.
   void Beat();
-  void Send(NodeId from, NodeId to, std::vector<internal::v1::RaftMessage> messages);
-  void SendSnapshot(NodeId from, NodeId to, internal::v1::SnapshotMessage message);
+  // Runs `step` at the receiver a millisecond later, if the message arrives.
+  void Deliver(NodeId from, NodeId to, absl::AnyInvocable<void(ReplicaHost&)> step);
   template <class T>
   std::pair<PendingAnswer<T>, Callback<T>> NewPending();
 

@@ -53,6 +53,13 @@ class AnyNodeTest : public testing::Test, protected WholeNodes {
         {}, request, [sum](Sum answer) { *sum = std::move(answer); });
     return sum;
   }
+  absl::StatusOr<kv::v1::GetResponse> Get(uint32_t machine) {
+    kv::v1::GetRequest request;
+    request.mutable_header()->set_keyspace("k");
+    request.set_key("n");
+    return Await<absl::StatusOr<kv::v1::GetResponse>>(
+        [&](auto done) { cluster_.node(machine)->key_value_service()->Call({}, request, done); });
+  }
   Sum Within(Duration most, const Awaited& sum) {
     scheduler_.RunUntilTrue([&] { return sum->has_value(); }, most);
     return sum->value_or(absl::UnknownError("no answer in time"));
@@ -94,6 +101,31 @@ TEST_F(AnyNodeTest, EachNodeServesAndLeavesNoTimer) {
     EXPECT_EQ(cluster_.node(machine)->call_timers(), timers);
   }
   EXPECT_EQ(cluster_.Sum("quorate_requests_passed_total"), 3u);
+}
+
+TEST_F(AnyNodeTest, EachReplicaServesLinearizableGetsItself) {
+  for (uint32_t machine = 1; machine <= cluster_.size(); ++machine) {
+    const Sum sum = Increment(leader_);
+    const auto read = Get(machine);
+    ASSERT_TRUE(sum.ok() && read.ok()) << read.status();
+    EXPECT_EQ(read->value(), std::to_string(sum->value()));
+    EXPECT_TRUE(read->header().receipt().linearizable());
+    EXPECT_EQ(read->header().receipt().node_id(),
+              IdOf(ReplicasOn(machine, "k").empty() ? leader_ : machine));
+  }
+}
+
+TEST_F(AnyNodeTest, ALeaderWhoseClocksStoodStillServesNoOldValue) {
+  ASSERT_TRUE(Get(leader_).ok());
+  const MonotonicTime thaws = scheduler_.Now() + std::chrono::seconds(15);
+  cluster_.machine(leader_).Freeze(thaws - scheduler_.Now());
+  for (uint32_t machine = 1; machine <= cluster_.size(); ++machine) {
+    network_.Cut(PeerOf(machine), PeerOf(leader_));
+  }
+  ASSERT_TRUE(Write("k", "n", "new").ok());
+  scheduler_.RunUntil(thaws + std::chrono::microseconds(1));
+  const auto read = Get(leader_);
+  EXPECT_TRUE(!read.ok() || read->value() == "new") << read->value();
 }
 
 TEST_F(AnyNodeTest, ARequestThatArrivesAgainIsServedOnceAlsoByTheNextLife) {

@@ -29,7 +29,7 @@ Knobs DrawKnobs(uint64_t seed, SeededRandom random) {
   constexpr std::array<uint64_t, 10> kNodes = {3, 3, 3, 3, 3, 3, 4, 4, 4, 5};
   knobs.nodes = kNodes[UniformBelow(random, kNodes.size())];
   knobs.partitions = uint64_t{1} << UniformBelow(random, 4);
-  knobs.lease = Chance(random, 0.85) ? 1 : 0;
+  knobs.lease = Chance(random, 0.3) ? 1 : 0;
   // Off; as nodes do by default, which lets only what no client asks for go quiet; or so short that
   // groups fall asleep between two operations.
   // These come most often, since it takes a fault in such a moment for a quiet leader to be
@@ -54,7 +54,7 @@ Knobs DrawKnobs(uint64_t seed, SeededRandom random) {
   if (Chance(random, 0.4)) {
     knobs.repair = 0;
   }
-  knobs.unrouted = Chance(random, 0.2) ? 1 : 0;
+  knobs.unrouted = Chance(random, 0.35) ? 1 : 0;
   knobs.workers = 1 + UniformBelow(random, 3);
   knobs.apply_loops = 1 + UniformBelow(random, knobs.workers);
   knobs.readers = uint64_t{1} << UniformBelow(random, 4);
@@ -208,6 +208,7 @@ absl::StatusOr<RunPlan> DrawPlan(const PlanOptions& options) {
                       .partitions = static_cast<uint32_t>(plan.knobs.partitions),
                       .length = seconds(plan.knobs.seconds - calm),
                       .lease = plan.knobs.lease != 0,
+                      .judges_time = std::ranges::any_of(kinds, &WorkloadKind::judges_time),
                       .moves = plan.knobs.nodes > 3,
                       .buffered = plan.knobs.buffered != 0,
                       .regions = plan.knobs.regions != 0,

@@ -71,7 +71,7 @@ TEST_F(ExpiryTest, TheLastWriteOrTouchDecides) {
   EXPECT_TRUE(Touch("touched", seconds(1)).absent());
 }
 
-TEST_F(ExpiryTest, WallClocksHaveNoSay) {
+TEST_F(ExpiryTest, WallClocksHaveNoSayWhileThereIsALeader) {
   Begin();
   for (const hours jump : {hours(5), hours(-9)}) {
     const MonotonicTime sent = PutFor("k", seconds(3));
@@ -107,15 +107,64 @@ TEST_F(ExpiryTest, ALeaderThatCrashesLosesNoTime) {
   ExpectRemovalAt(sent + seconds(12));
 }
 
-TEST_F(ExpiryTest, TimeInWhichNoNodeRanDoesNotCount) {
+TEST_F(ExpiryTest, WallClocksThatJumpAfterAnElectionHaveNoSay) {
   Begin();
-  const MonotonicTime sent = PutFor("k", seconds(10));
-  scheduler_.RunFor(seconds(3));
+  const MonotonicTime sent = PutFor("k", seconds(20));
+  cluster_.Crash(Leader().machine, CrashKind::kProcess);
+  scheduler_.RunFor(seconds(5));
+  for (uint32_t machine = 1; machine <= cluster_.size(); ++machine) {
+    cluster_.machine(machine).clock().JumpWall(hours(5));
+  }
+  scheduler_.RunFor(seconds(5));
   ASSERT_TRUE(Write(kExpiring, "other", "v").ok());
+  ExpectRemovalAt(sent + seconds(20));
+}
+
+TEST_F(ExpiryTest, TimeInWhichNoNodeRanCounts) {
+  Begin();
+  PutFor("short", seconds(10));
+  const MonotonicTime sent = PutFor("long", seconds(80));
   CrashAll(CrashKind::kPowerLoss);
   scheduler_.RunFor(seconds(60));
   StartAll();
-  ExpectRemovalAt(sent + seconds(70) - milliseconds(20), seconds(1));
+  EXPECT_TRUE(Read(kExpiring, "short").absent()) << "the very first read";
+  EXPECT_LT(Read(kExpiring, "long").ttl.value_or(hours(1)), seconds(22));
+  scheduler_.RunFor(seconds(1));
+  ExpectRemovalAt(sent + seconds(80), seconds(1) + kLate);
+}
+
+TEST_F(ExpiryTest, OneWrongClockNeitherLengthensNorShortensAStop) {
+  Begin();
+  for (const hours wrong_by : {hours(5), hours(-5)}) {
+    for (uint32_t machine = 1; machine <= cluster_.size(); ++machine) {
+      const MonotonicTime sent = PutFor("k", seconds(20));
+      CrashAll(CrashKind::kProcess);
+      scheduler_.RunFor(seconds(10));
+      cluster_.machine(machine).clock().JumpWall(wrong_by);
+      StartAll();
+      ExpectRemovalAt(sent + seconds(20), seconds(1) + kLate);
+      cluster_.machine(machine).clock().JumpWall(-wrong_by);
+      scheduler_.RunFor(seconds(5));
+    }
+  }
+}
+
+TEST_F(ExpiryTest, AClockThatIsAheadCountsNoStopWithOnlyOneOther) {
+  Begin();
+  PutFor("k", minutes(5));
+  CrashAll(CrashKind::kProcess);
+  cluster_.machine(1).clock().JumpWall(hours(5));
+  ASSERT_TRUE(cluster_.Start(1).ok() && cluster_.Start(2).ok());
+  EXPECT_GT(Read(kExpiring, "k").ttl.value_or(seconds(0)), minutes(4));
+}
+
+TEST_F(ExpiryTest, ASoleReplicaTrustsItsOwnClock) {
+  FoundWith({.replicas = 1, .partitions = 1});
+  const MonotonicTime sent = PutFor("k", seconds(70));
+  CrashAll(CrashKind::kPowerLoss);
+  scheduler_.RunFor(seconds(60));
+  StartAll();
+  ExpectRemovalAt(sent + seconds(70));
 }
 
 TEST_F(ExpiryTest, AHandOverToANodeThatHasJustStartedLosesNothing) {

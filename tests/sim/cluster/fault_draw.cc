@@ -4,6 +4,7 @@
 #include <array>
 #include <cmath>
 #include <numeric>
+#include <utility>
 
 #include "absl/status/status.h"
 #include "tests/sim/cluster/by_time.h"
@@ -50,6 +51,11 @@ class FaultDraw {
       RingOrChain(UniformDuration(random_, Duration(0),
                                   std::max<Duration>(options_.length - seconds(10), Duration(0))));
     }
+    // Few runs allow it, so each of those gets one.
+    if (!options_.lease && !options_.judges_time && MayCome("freeze")) {
+      Freeze(UniformDuration(random_, Duration(0),
+                             std::max<Duration>(options_.length - seconds(10), Duration(0))));
+    }
     if (options_.buffered) {
       KeepPower();
     }
@@ -66,7 +72,7 @@ class FaultDraw {
     std::string_view name;
     void (FaultDraw::*inject)(Duration at);
   };
-  static const std::array<Kind, 33> kKinds;
+  static const std::array<Kind, 35> kKinds;
   // Beside the mixture.
   static constexpr std::string_view kStop = "stop";
   static constexpr std::string_view kJoint = "crash-joint";
@@ -219,6 +225,16 @@ class FaultDraw {
   void CrashAll(Duration at) {
     for (uint32_t node = 1; node <= options_.nodes; ++node) {
       Crash(at, node);
+    }
+  }
+  // For longer than the workloads' ttls. More than one would leave too little time for work.
+  void StopAll(Duration at) {
+    if (std::exchange(has_stopped_all_, true)) {
+      return CrashOne(at);
+    }
+    for (uint32_t node = 1; node <= options_.nodes; ++node) {
+      Add({.at = at, .kind = FaultKind::kCrash, .node = node, .crash = How()});
+      Add({.at = Later(at, 1000) + seconds(6), .kind = FaultKind::kRestart, .node = node});
     }
   }
   // One after the other, so that the next one goes while the last one comes back.
@@ -398,12 +414,17 @@ class FaultDraw {
   }
 
   // --- Clocks ---
+  uint32_t NodeOfWrongWall() {
+    wrong_wall_ = options_.judges_time && wrong_wall_ != 0 ? wrong_wall_ : Node();
+    return wrong_wall_;
+  }
   void Clock(Duration at) {
-    const uint32_t node = Node();
     if (Chance(random_, 0.3)) {
+      const uint32_t node = NodeOfWrongWall();
       return Add({.at = at, .kind = FaultKind::kWall, .node = node, .number = Below(7200) - 3600});
     }
     if (Chance(random_, 0.3)) {
+      const uint32_t node = NodeOfWrongWall();
       Add({.at = at,
            .kind = FaultKind::kWallRate,
            .node = node,
@@ -415,11 +436,25 @@ class FaultDraw {
     const double half = options_.lease ? options_.clock_drift_max * 0.49 : 0.5;
     Add({.at = at,
          .kind = FaultKind::kRate,
-         .node = node,
+         .node = Node(),
          .number = 1.0 - half + 2 * half * UniformUnit(random_)});
   }
-  void ClockBackAtRestart(Duration at) {
+  // A time service then sets the wall clock right.
+  void Freeze(Duration at) {
+    if (options_.lease || options_.judges_time) {
+      return Pause(at);
+    }
     const uint32_t node = Node();
+    const auto length = seconds(1 + UniformBelow(random_, 4));
+    const auto length_s = static_cast<double>(length.count());
+    Add({.at = at, .kind = FaultKind::kFreeze, .node = node, .delay_ms = 1000 * length_s});
+    Add({.at = Later(at + length, 500),
+         .kind = FaultKind::kWall,
+         .node = node,
+         .number = length_s});
+  }
+  void ClockBackAtRestart(Duration at) {
+    const uint32_t node = NodeOfWrongWall();
     Add({.at = at, .kind = FaultKind::kCrash, .node = node, .crash = How()});
     at = Later(at, 3000);
     Add({.at = at, .kind = FaultKind::kWall, .node = node, .number = -1 - Below(3600)});
@@ -532,10 +567,12 @@ class FaultDraw {
   const FaultMixOptions& options_;
   SeededRandom random_;
   int64_t heals_within_ms_ = 20'000;
+  uint32_t wrong_wall_ = 0;
+  bool has_stopped_all_ = false;
   std::vector<Fault> faults_;
 };
 
-const std::array<FaultDraw::Kind, 33> FaultDraw::kKinds = {{
+const std::array<FaultDraw::Kind, 35> FaultDraw::kKinds = {{
     {"crash", &FaultDraw::CrashOne},
     {"crash-leader", &FaultDraw::CrashLeader},
     {"crash-some", &FaultDraw::CrashSome},
@@ -569,6 +606,8 @@ const std::array<FaultDraw::Kind, 33> FaultDraw::kKinds = {{
     {"corrupt", &FaultDraw::Corrupt},
     {"corrupt-each", &FaultDraw::CorruptEach},
     {"lie-sync", &FaultDraw::LieSync},
+    {"stop-all", &FaultDraw::StopAll},
+    {"freeze", &FaultDraw::Freeze},
 }};
 
 }  // namespace

@@ -22,6 +22,8 @@ struct FaultMixOptions {
   double clock_drift_max = 0.01;
   // Reads go by leases. Without, boot clocks may run as they like.
   bool lease = true;
+  // A workload judges ttls or staleness. Then only one wall clock is wrong, and none is frozen.
+  bool judges_time = false;
   // Replicas move, so that there is something to interrupt.
   bool moves = false;
   // Writes are acknowledged without fsync. Then processes die, but no machine loses power unless

@@ -85,6 +85,16 @@ TEST(FaultDrawTest, BootClocksStayWithinTheBoundWhereLeasesHold) {
   EXPECT_GT(widest, 0.3);
 }
 
+TEST(FaultDrawTest, ClocksFreezeOnlyWhereNothingTrustsThem) {
+  const auto freezes = [](bool lease, bool judges_time) {
+    return std::ranges::contains(
+        Drawn(1, {.lease = lease, .judges_time = judges_time, .kinds = {"freeze"}}),
+        FaultKind::kFreeze, &Fault::kind);
+  };
+  EXPECT_TRUE(freezes(false, false));
+  EXPECT_FALSE(freezes(true, false) || freezes(false, true));
+}
+
 TEST(FaultDrawTest, BufferedKeyspacesLosePowerAfterACleanStopOnly) {
   for (uint64_t seed = 1; seed <= 50; ++seed) {
     for (const Fault& fault : Drawn(seed, {.moves = true, .buffered = true})) {

@@ -35,6 +35,15 @@ bool Disturbs(const Fault& fault) {
   return !mends_disk && std::ranges::count(kHarmless, fault.kind) == 0;
 }
 
+bool Freeze(SimRuntime& machine, Duration duration, FaultCounts* counts) {
+  if (machine.paused()) {
+    return false;
+  }
+  ++counts->clock_changes;
+  machine.Freeze(duration);
+  return true;
+}
+
 absl::Status Upgrade(SimCluster* cluster) {
   cluster->replication().feature_level = kFeatureLevelKnown;
   absl::Status status;
@@ -197,6 +206,8 @@ bool SimCluster::InjectCrash(const Fault& fault, uint32_t node) {
       return true;
     case FaultKind::kPause:
       return Pause(node);
+    case FaultKind::kFreeze:
+      return Freeze(machine(node), DelayOf(fault), &counts_);
     case FaultKind::kStallRead:
       machine(node).ArmStallAtReading(operations, DelayOf(fault));
       return true;

@@ -69,11 +69,11 @@ INSTANTIATE_TEST_SUITE_P(
                     "crash-at-send 2 17", "stop 2 power", "restart-crash 2 17", "isolate leader:0",
                     "strand 2", "split 1,2", "bridge 3", "ring 3,1,4,2", "chain 3,1,4,2", "cut 1 3",
                     "pause leader:0", "stall-read leader:0 7 900", "stall-sync 2 1 900",
-                    "link 0.200 50", "link-of 1 3 1.000 0", "client-link 0.100 50", "flip 0.1000",
-                    "replay 0.1000", "bandwidth 50000", "wall 2 -3600", "wall-rate 2 1.50000",
-                    "rate 2 1.00400", "fail-sync 2 1", "slow-sync 2 700", "fill leader:0",
-                    "io-error 2", "read-error 2 1.000", "rename-error 2",
-                    "corrupt 2 data/CURRENT turned 0.500"));
+                    "freeze leader:0 2000", "link 0.200 50", "link-of 1 3 1.000 0",
+                    "client-link 0.100 50", "flip 0.1000", "replay 0.1000", "bandwidth 50000",
+                    "wall 2 -3600", "wall-rate 2 1.50000", "rate 2 1.00400", "fail-sync 2 1",
+                    "slow-sync 2 700", "fill leader:0", "io-error 2", "read-error 2 1.000",
+                    "rename-error 2", "corrupt 2 data/CURRENT turned 0.500"));
 
 TEST_F(FaultInjectionTest, TheLeaderIsWhoeverLeadsThen) {
   for (int i = 0; i < 3; ++i) {

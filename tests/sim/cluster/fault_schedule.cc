@@ -43,6 +43,7 @@ constexpr std::array kKindTexts = {
     KindText{FaultKind::kResume, "resume", "n"},
     KindText{FaultKind::kStallRead, "stall-read", "n0m"},
     KindText{FaultKind::kStallSync, "stall-sync", "n0m"},
+    KindText{FaultKind::kFreeze, "freeze", "nm"},
     KindText{FaultKind::kLink, "link", "3m"},
     KindText{FaultKind::kLinkOf, "link-of", "no3m"},
     KindText{FaultKind::kClientLink, "client-link", "3m"},

@@ -31,13 +31,14 @@
 //   at 16.000s stall-read NODE 7 900   stands still for 900 ms at its 7th look at the clock: in the
 //                                   middle of a read under a lease, say
 //   at 16.000s stall-sync NODE 7 900   the same in its 7th fsync
-//   at 18.000s link 0.100 50        loses this share of messages between nodes, delays up to 50 ms
-//   at 19.000s link 0 0             links as at the start
-//   at 18.000s link-of 1 3 0.300 500   the same for what 1 sends to 3 only; link changes all
-//   at 18.000s client-link 0.100 50 the same between clients and nodes
-//   at 19.000s flip 0.0100          flips a bit in this share of messages between nodes; 0: none
-//   at 19.000s replay 0.0100        sends this share of them again, up to 10 s later; 0: none
-//   at 19.000s bandwidth 20000      bytes a second on each link between nodes; 0: as at
+//   at 16.000s freeze NODE 2000     stands still for 2000 ms with both its clocks, which stay
+//   behind at 18.000s link 0.100 50        loses this share of messages between nodes, delays up to
+//   50 ms at 19.000s link 0 0             links as at the start at 18.000s link-of 1 3 0.300 500
+//   the same for what 1 sends to 3 only; link changes all at 18.000s client-link 0.100 50 the same
+//   between clients and nodes at 19.000s flip 0.0100          flips a bit in this share of messages
+//   between nodes; 0: none at 19.000s replay 0.0100        sends this share of them again, up to 10
+//   s later; 0: none at 19.000s bandwidth 20000      bytes a second on each link between nodes; 0:
+//   as at
 //                                   the start
 //   at 20.000s wall 2 -3600         node 2's wall clock jumps, in seconds, whether it runs or not
 //   at 20.000s wall-rate 2 1.50000  and runs at this rate
@@ -127,6 +128,7 @@ enum class FaultKind : uint8_t {
   kLieSync,
   kSqueeze,
   kUpgrade,
+  kFreeze,
   kLoseDisk,  // `lose-disk 2`: it starts with an empty one. Never drawn, and outside the budget
 };
 

@@ -102,7 +102,7 @@ TEST_F(ReceiptTest, AtomicKeyspacesNameTheirOwnersInEveryAnswer) {
 
 // A read that meets every acknowledged write has an age, and no other one has.
 TEST_F(ReceiptTest, WhereQuorumsMeetNoReadIsOld) {
-  CreateByQuorum({});
+  CreateByQuorum({.atomic = false});
   ExpectAge(0);
   EXPECT_FALSE(Read(kByQuorum, "k").receipt.linearizable);
 }

@@ -132,6 +132,29 @@ TEST_F(RedisNodesTest, WithoutFaultsAKeyExpiresAndAWatchHolds) {
   EXPECT_EQ(Call(connection, "EXEC"), "*1|:1");
 }
 
+TEST_F(RedisNodesTest, AFollowerThatHasJustStartedServesReadsAndKnowsTheTtl) {
+  FoundRedis();
+  const uint32_t follower = Follower();
+  EXPECT_EQ(Call(Connect(follower), "SET k v EX 100"), "+OK");
+  scheduler_.RunFor(40 * kSecond);
+  cluster_.Crash(follower, CrashKind::kProcess);
+  ASSERT_TRUE(cluster_.Start(follower).ok());
+  scheduler_.RunFor(5 * kSecond);
+  const uint64_t forwarded = cluster_.Sum("quorate_requests_passed_total");
+  ASSERT_GT(forwarded, 0U);
+  EXPECT_EQ(Call(Connect(follower), "TTL k"), ":55");
+  EXPECT_EQ(cluster_.Sum("quorate_requests_passed_total"), forwarded);
+}
+
+TEST_F(RedisNodesTest, ALeadersWrongClockExpiresNoKeyEarly) {
+  FoundRedis();
+  const Connection connection = Connect(Follower());
+  const WallMicros now_us = cluster_.machine(Follower()).clock().WallNow();
+  cluster_.machine(Leader().machine).clock().JumpWall(std::chrono::hours(5));
+  EXPECT_EQ(Call(connection, fmt::format("SET k v PXAT {}", now_us / 1000 + 100'000)), "+OK");
+  EXPECT_EQ(Call(connection, "TTL k"), ":100");
+}
+
 TEST_F(RedisNodesTest, FullDisksRefuseNewDataButAllowReadsAndDeletes) {
   for (uint32_t machine = 1; machine <= 3; ++machine) {
     cluster_.machine(machine).disk().SetSize(24 << 20);

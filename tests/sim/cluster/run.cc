@@ -193,7 +193,8 @@ class Runner {
     trace_.Begin();
     repair_.Begin();
     if (plan_.knobs.lease == 0 &&
-        std::ranges::count(plan_.faults, FaultKind::kRate, &Fault::kind) > 0) {
+        (std::ranges::contains(plan_.faults, FaultKind::kRate, &Fault::kind) ||
+         std::ranges::contains(plan_.faults, FaultKind::kFreeze, &Fault::kind))) {
       observer_.ExpectUnboundedDrift();
     }
     const WorkloadContext context = Context();

@@ -31,8 +31,9 @@ bool Wrote(const ExpiryStep& write, const ExpiryStep& look) {
 class CountedTime {
  public:
   // `writes`: that the group acknowledged.
-  CountedTime(std::vector<Reign> reigns, const std::vector<TimeSpan>& writes)
-      : reigns_(std::move(reigns)) {
+  CountedTime(std::vector<Reign> reigns, const std::vector<TimeSpan>& writes,
+              Duration stops_count_until)
+      : reigns_(std::move(reigns)), stops_count_until_(stops_count_until) {
     for (const Reign& reign : reigns_) {
       Duration logged = reign.counts_from;
       for (const TimeSpan& write : writes) {
@@ -48,11 +49,16 @@ class CountedTime {
   [[nodiscard]] Duration Between(Duration from, Duration until) const {
     Duration most{};
     Duration of_earlier{};
+    Duration lost{};
     for (size_t i = 0; i < reigns_.size(); ++i) {
       const Duration begin = std::max(from, reigns_[i].counts_from);
+      lost += reigns_[i].led.from > from ? kExpiryStopLossMax : Duration(0);
       for (const TimeSpan& span : reigns_[i].kept_up) {
         if (span.from <= until && span.until >= from) {
           most = std::max(most, of_earlier + std::min(until, span.until) - begin);
+          if (until < stops_count_until_) {
+            most = std::max(most, std::min(until, span.until) - from - lost);
+          }
         }
       }
       of_earlier += std::max(logged_[i] - begin, Duration(0));
@@ -67,6 +73,7 @@ class CountedTime {
 
  private:
   std::vector<Reign> reigns_;
+  Duration stops_count_until_;
   std::vector<Duration> logged_;
 };
 
@@ -269,7 +276,7 @@ ExpiryVerdict JudgeExpiry(const ExpiryRun& run) {
   for (const auto& [group, acknowledged] : writes) {
     const auto reigns = run.reigns.find(group);
     times.try_emplace(group, reigns == run.reigns.end() ? std::vector<Reign>() : reigns->second,
-                      acknowledged);
+                      acknowledged, run.stops_count_until);
   }
   ExpiryVerdict verdict;
   for (const auto& [name, key] : run.keys) {

@@ -10,7 +10,8 @@
 // A group counts, of each leader, the time from when that one last appended to its log before
 // it was elected, or started, whichever is later: until now while it leads, else until the sending
 // of the last write that it acknowledged. So the bound is the same with faults and without, time
-// with no leader included, but for what a change of leader may lose.
+// with no leader included, but for what a change of leader may lose. While all clocks are right,
+// that is at most kExpiryStopLossMax, even after a stop of all nodes.
 //
 // In a quorum keyspace a value is seen exactly until its ttl has passed by some node's wall clock:
 // the slack is what these differ by, and kExpiryWallSlack. It hides older values for good.
@@ -35,6 +36,8 @@ inline constexpr Duration kExpiryCommitMax = std::chrono::milliseconds(25);
 // The 100 ms that are promised, a commit that is under way, the removal's own, and the watch's
 // step.
 inline constexpr Duration kExpiryLateMax = std::chrono::milliseconds(160);
+// The margin for wall clocks, and the delay of a heartbeat.
+inline constexpr Duration kExpiryStopLossMax = std::chrono::milliseconds(2100);
 inline constexpr Duration kExpiryWallSlack = std::chrono::milliseconds(10);
 
 struct TimeSpan {
@@ -91,6 +94,8 @@ struct ExpiryRun {
   // Of steady clocks.
   double rate_min = 1;
   double rate_max = 1;
+  // Until then all clocks were right, and all nodes of a release that counts stops.
+  Duration stops_count_until{};
 };
 
 struct ExpiryVerdict {

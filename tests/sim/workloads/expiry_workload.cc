@@ -180,6 +180,7 @@ void ExpiryWorkload::Create(const std::string& space) {
   policy.ttl = kExpiryKeyspaceTtl;
   if (space == "owned") {
     policy.replication = client::Replication::kQuorum;
+    policy.atomic = false;
   } else {
     policy.lease = client::LeaseUse::kOff;  // clocks may be drawn that no lease bears
     policy.durability = context_.durability;

@@ -4,6 +4,7 @@
 #include <set>
 #include <string_view>
 
+#include "proto/feature_level.h"
 #include "raft/raft_core.h"
 #include "raft/raft_node.h"
 #include "server/replication/raft_groups/write_pause.h"
@@ -36,6 +37,10 @@ void ReignWatch::AfterEvent(Duration now) {
   if (clock_changes_ != cluster_->counts().clock_changes) {
     clock_changes_ = cluster_->counts().clock_changes;
     NoteRates();
+  }
+  has_old_nodes_ |= cluster_->replication().feature_level < kStopsCountFrom;
+  if (clock_changes_ == 0 && !has_old_nodes_) {
+    run_->stops_count_until = now;
   }
   if (now >= next_step_) {
     next_step_ = now + kWatchStep;

@@ -66,6 +66,7 @@ class ReignWatch {
   std::map<uint32_t, Duration> busy_until_;            // the end of each machine's latest long task
   uint64_t lives_ = 0;
   uint64_t clock_changes_ = 0;
+  bool has_old_nodes_ = false;  // or had
   Duration next_step_{};
 };
 

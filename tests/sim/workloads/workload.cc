@@ -190,12 +190,13 @@ std::vector<WorkloadKind> BasicKinds() {
 }
 
 std::vector<WorkloadKind> ConsistencyKinds() {
-  return {{"freshness",
-           milliseconds(30),
-           DrawFreshness,
-           MakeWorkload<FreshnessWorkload>,
-           0.3,
-           {"slow-sync", "slow-disk"}},
+  return {{.name = "freshness",
+           .gap = milliseconds(30),
+           .draw = DrawFreshness,
+           .make = MakeWorkload<FreshnessWorkload>,
+           .share = 0.3,
+           .faults = {"slow-sync", "slow-disk"},
+           .judges_time = true},
           {"handoff", milliseconds(40), DrawHandoff, MakeWorkload<HandoffWorkload>, 0.4},
           {"monotonic", milliseconds(50), DrawMonotonic, MakeWorkload<MonotonicWorkload>, 0.4},
           {"siblings", milliseconds(40), DrawSiblings, MakeWorkload<SiblingsWorkload>, 0.4},
@@ -206,7 +207,8 @@ std::vector<WorkloadKind> ConsistencyKinds() {
            .make = MakeRedisWorkload,
            .share = 0.4,
            .brings = {"operator"},
-           .prepare = PrepareRedis}};
+           .prepare = PrepareRedis,
+           .judges_time = true}};
 }
 
 std::vector<WorkloadKind> FeatureKinds() {
@@ -218,13 +220,15 @@ std::vector<WorkloadKind> FeatureKinds() {
            .brings = {"operator"},
            .drawn_knobs = {{"changes_ms", {0, 3'600'000}},
                            {"watch_feed_bytes", {0, 1000, 8000}},
-                           {"watch_page_bytes", {0, 200, 200, 2000}}}},
+                           {"watch_page_bytes", {0, 200, 200, 2000}}},
+           .judges_time = true},
           {.name = "expiry",
            .gap = milliseconds(25),
            .draw = DrawExpiry,
            .make = MakeWorkload<ExpiryWorkload>,
            .share = 0.2,
-           .brings = {"operator"}},
+           .brings = {"operator"},
+           .judges_time = true},
           {.name = "bank-across",
            .gap = milliseconds(30),
            .draw = DrawBankAcross,
@@ -246,7 +250,8 @@ std::vector<WorkloadKind> FeatureKinds() {
            .make = MakeWorkload<LockWorkload>,
            .share = 0.2,
            .brings = {"operator"},
-           .knobs = {{"lease", 1}, {"buffered", 0}}},
+           .knobs = {{"lease", 1}, {"buffered", 0}},
+           .judges_time = true},
           {.name = "availability",
            .gap = milliseconds(100),
            .draw = DrawAvailability,
@@ -262,7 +267,8 @@ std::vector<WorkloadKind> FeatureKinds() {
            .share = 0.25,
            .brings = {"operator"},
            .transacts = true,
-           .prepare = PrepareCache}};
+           .prepare = PrepareCache,
+           .judges_time = true}};
 }
 
 // Replicas are compared while `dead_node` is down. So what waits for all owners, or moves replicas
@@ -331,7 +337,8 @@ WorkloadKind RegionsKind() {
           .brings = {"register", "monotonic", "operator"},
           .knobs = {{"nodes", 7}, {"regions", 1}, {"dead_node", 0}},
           .drawn_knobs = {{"round_trip_ms", {0, 12, 30}}},
-          .prepare = PrepareRegions};
+          .prepare = PrepareRegions,
+          .judges_time = true};
 }
 
 // These are in no mixture: each fills the nodes' queues or disks, and judges what that does.

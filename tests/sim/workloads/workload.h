@@ -179,6 +179,7 @@ struct WorkloadKind {
   bool transacts = false;  // across partitions
   // Runs before the first fault. May be null.
   absl::Status (*prepare)(const WorkloadContext& context, kvctl::ClusterLink& link) = nullptr;
+  bool judges_time = false;  // as in FaultMixOptions
 };
 
 template <class Kind, auto... kArguments>
