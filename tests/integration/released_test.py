@@ -1,5 +1,5 @@
 """kvd, kvctl and a client program of the release in released.py work beside today's, both ways, while a cluster is
-upgraded one node at a time; and each kvd opens the other's data folder whole."""
+upgraded one node at a time; and until the last is, each kvd opens the other's data folder whole."""
 
 import copy
 import json
@@ -240,7 +240,7 @@ class ReleasedTest(ClusterTest):
             self.move(version, "pair", lone if lone in holders else holders[0], target)
 
     def assert_features_while_mixed(self, name):
-        """Both versions have the same feature level, so nothing is refused."""
+        """The cluster keeps the feature level of the release, so all that the release can do works."""
         self.assert_each_node_leads(name)
         self.assert_redis_works(name)
         self.assert_transactions_work(name)
@@ -363,11 +363,21 @@ class ReleasedTest(ClusterTest):
         for keyspace in ("orders", "raft", "lists", "redis"):
             wait_for_equal_replicas(self.users[NEW], keyspace)
 
+    def add_empty_old_node(self):
+        """It holds no replica and no vote. It only keeps the feature level down, and so the way back open."""
+        spare = self.cluster.add_node("spare")
+        spare.programs, spare.join = self.programs[OLD], [self.cluster.nodes[0].peer_address]
+        spare.start()
+        spare.wait_ready()
+        number, = (each["id"] for each in self.users[OLD].status()["nodes"] if each["address"] == spare.address)
+        self.kvctl(OLD, "node", "drain", str(number))
+
     def test_the_folder_of_a_killed_node_opens_whole_and_goes_back(self):
         """With no other node that could make up for anything."""
         self.start_old_cluster(1)
         node, = self.cluster.nodes
         self.write_what_is_kept()
+        self.add_empty_old_node()
         # Some of it in sorted files, and the rest in write-ahead logs.
         self.restart(node, OLD)
         count = ("incr", "orders", "count", "--by", "5", "--request-id", new_request_id())

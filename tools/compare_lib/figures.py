@@ -30,7 +30,7 @@ RATIOS = (
     # With --modes.
     *((f"{operation} {mode} ÷ raft", (mode, operation), ("quorate", operation))
       for mode in ("passed", "any", "one", "quorum", "atomic") for operation in ("get", "put")
-      if (mode, operation) != ("any", "put")),
+      if (mode, operation) not in (("any", "put"), ("passed", "get"))),
     # With --expiry.
     *((f"put {name} ÷ no-ttl", (name, "put"), ("no-ttl", "put")) for name in ("ttl-1h", "ttl-1s")),
     # With --changes.

@@ -265,7 +265,8 @@ class Comparison:
         if beside := beside_etcd(self._options):
             return [each for each in beside if self.etcd or each[0] != "etcd"]
         if self._options.modes:
-            return [("quorate", ("get", "put")), ("passed", ("get", "put")),
+            # A follower serves a get itself, so only its puts are passed on.
+            return [("quorate", ("get", "put")), ("passed", ("put",)),
                     *((mode, ("get",) if mode == "any" else ("get", "put")) for mode in servers.MODES)]
         found: list[Series] = []
         if self.before:

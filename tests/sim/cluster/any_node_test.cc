@@ -217,6 +217,10 @@ TEST_F(AnyNodeTest, LargeWritesDoNotFillTheQueueThatRaftNeeds) {
 }
 
 TEST_F(AnyNodeTest, NorDoLargeAnswersToSmallRequests) {
+  // A follower would serve the gets itself.
+  for (int i = 0; i < 4 && !ReplicasOn(other_, "k").empty(); ++i) {
+    other_ = other_ % 4 + 1;
+  }
   ASSERT_TRUE(Write("k", "large", std::string(1'000'000, 'v')).ok());
   Flood(kv::v1::GetRequest());
 }

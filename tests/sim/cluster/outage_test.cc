@@ -32,8 +32,10 @@ constexpr Duration kSlack = milliseconds(10);
 
 class OutageTest : public testing::TestWithParam<uint64_t>, protected WholeNodes {
  protected:
-  OutageTest() : WholeNodes(GetParam(), 3) {
-    Found(kKeyspace, kPartitions);
+  explicit OutageTest(client::LeaseUse lease = {}) : WholeNodes(GetParam(), 3) {
+    EXPECT_EQ(FoundCluster(&scheduler_, &cluster_, &client_, kKeyspace,
+                           {.replicas = 3, .partitions = kPartitions, .lease = lease}),
+              absl::OkStatus());
     // Each partition has its leader, and the client knows them.
     EXPECT_LE(TimeUntilAllWritten(seconds(10)), seconds(10));
   }
@@ -171,7 +173,7 @@ INSTANTIATE_TEST_SUITE_P(Seeds, OutageTest, testing::Range<uint64_t>(1, 41));
 // The same, and more, when nobody has asked for anything until every group was quiet.
 class QuietOutageTest : public OutageTest {
  protected:
-  QuietOutageTest() { Rest(); }
+  QuietOutageTest() : OutageTest(client::LeaseUse::kOn) { Rest(); }
 
   bool AllQuiet() {
     for (uint32_t node = 1; node <= 3; ++node) {

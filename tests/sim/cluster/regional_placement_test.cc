@@ -16,7 +16,7 @@ TEST_F(RegionalPlacementTest, RequestsTakeTheirRoundTripsAndNoMore) {
   for (const auto& [region, h] : {std::pair(kEu, Duration()), {kUs, kUsToEu}, {kAp, kToAp}}) {
     const Region in = region;
     EXPECT_LT(Slowest([&](const auto& key) { return PutIn(in, key); }), h + m + kLocal) << in;
-    EXPECT_LT(Slowest([&](const auto& key) { return GetIn(in, key); }), h + kLocal) << in;
+    EXPECT_LT(Slowest([&](const auto& key) { return GetIn(in, key); }), h + m + kLocal) << in;
     const auto read_any = [&](const auto& key) {
       return GetIn(in, key, {.read = client::ReadMode::kAny});
     };
@@ -30,6 +30,17 @@ TEST_F(RegionalPlacementTest, RequestsTakeTheirRoundTripsAndNoMore) {
       });
     };
     EXPECT_LT(Slowest(transact), h + (3 * m) + (2 * kLocal)) << in;
+  }
+}
+
+TEST_F(RegionalPlacementTest, WithALeaseAGetWaitsOnlyForTheLeader) {
+  Begin({.partitions = 4,
+         .lease = client::LeaseUse::kOn,
+         .regions = {{"eu", 2}, {"us", 2}, {"ap", 1}}});
+  for (const auto& [region, h] : {std::pair(kEu, Duration()), {kUs, kUsToEu}, {kAp, kToAp}}) {
+    const Region in = region;
+    Slowest([&](const auto& key) { return PutIn(in, key); });
+    EXPECT_LT(Slowest([&](const auto& key) { return GetIn(in, key); }), h + kLocal) << in;
   }
 }
 

@@ -13,9 +13,11 @@ using std::chrono::seconds;
 
 class RegionsTest : public testing::Test, protected RegionalNodes {
  protected:
-  RegionsTest() : RegionalNodes(76, 6) {
+  explicit RegionsTest(client::LeaseUse lease = {}) : RegionalNodes(76, 6) {
     cluster_.SetRelays(true);
-    Found("k", 1);
+    EXPECT_EQ(FoundCluster(&scheduler_, &cluster_, &client_, "k",
+                           {.replicas = 3, .partitions = 1, .lease = lease}),
+              absl::OkStatus());
   }
 
   void CreateQuorum(const std::string& name, client::QuorumSize size,
@@ -89,7 +91,12 @@ TEST_F(RegionsTest, SteadyBoundedReadsNeverWaitForTheLeader) {
   }
 }
 
-TEST_F(RegionsTest, ADistantLeaderKeepsItsLeaseForTenMinutesAfterARead) {
+class LeaseInRegionsTest : public RegionsTest {
+ protected:
+  LeaseInRegionsTest() : RegionsTest(client::LeaseUse::kOn) {}
+};
+
+TEST_F(LeaseInRegionsTest, ADistantLeaderKeepsItsLeaseForTenMinutesAfterARead) {
   Separate();
   const uint32_t leader = LeaderOf(GroupOf("k"));
   EXPECT_GE(Slowest(leader, "k"), kUsToEu);

@@ -87,7 +87,7 @@ TEST_F(RepartitionTest, WatchesMissNothingThroughSeveralCutovers) {
 }
 
 TEST_F(RepartitionTest, AWatchAtANodeThatMissedTheCutoverBeginsInTheNewPartitions) {
-  Begin(kNotKept);
+  FoundWith({.replicas = 3, .partitions = 1, .lease = client::LeaseUse::kOn});
   run_.partitions = 4;
   const uint32_t late = Leader().machine;
   ASSERT_NE(late, MachineLeading(0));
@@ -174,7 +174,7 @@ TEST_F(RepartitionTest, AScanContinuesFromItsToken) {
 }
 
 TEST_F(RepartitionTest, ALeaderThatMissedTheCutoverServesNothing) {
-  Begin(kNotKept);
+  FoundWith({.replicas = 3, .partitions = 1, .lease = client::LeaseUse::kOn});
   ASSERT_TRUE(Write(kExpiring, "k", "old").ok());
   const GroupId former(Current().partitions(0).group_id());
   Repartition({.partitions = 2});
