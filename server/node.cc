@@ -398,7 +398,8 @@ void Node::ComposeCoordinator() {
                   .control = parts.calls.workers[0],
                   .owners = parts.placed_owners.get(),
                   .read_times = &parts.read_times,
-                  .sampler = parts.sampler.get()};
+                  .sampler = parts.sampler.get(),
+                  .agreed_now = std::bind_front(&Liveness::AgreedWallNow, parts.liveness.get())};
   parts.coordinator = std::make_unique<Coordinator>(&parts.quorum, parts.identity.boot);
   parts.context.coordinator = parts.coordinator.get();
 }

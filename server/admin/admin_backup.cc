@@ -138,12 +138,11 @@ bool HaveSameRecords(const kv::v1::KeyspacePolicy& one, const kv::v1::KeyspacePo
 
 }  // namespace
 
-uint64_t NodeAdminService::MedianWallMicros() const {
-  // A small offset may be only the delay of heartbeats.
-  const Duration offset = parts_.liveness->OwnClockOffset().value_or(Duration::zero());
-  const bool is_wrong = std::chrono::abs(offset) > std::chrono::seconds(1);
-  return static_cast<uint64_t>(context_->clock->WallNow() -
-                               (is_wrong ? offset / std::chrono::microseconds(1) : 0));
+uint64_t NodeAdminService::AgreedWallMicros() const {
+  const auto view = context_->view->ForRouting();
+  const auto agreed_us =
+      view.ok() ? AgreedTime(**view, *parts_.liveness, context_->clock->WallNow()) : std::nullopt;
+  return static_cast<uint64_t>(agreed_us.value_or(0));
 }
 
 void NodeAdminService::Handle(const CallContext& call, const kv::v1::RegisterBackupRequest& request,
@@ -160,7 +159,7 @@ void NodeAdminService::Handle(const CallContext& call, const kv::v1::RegisterBac
   backup.set_job_id(request.job_id());
   backup.set_end(request.end());
   *backup.mutable_backed_up() = request.backed_up();
-  backup.set_now_us(MedianWallMicros());
+  backup.set_now_us(static_cast<uint64_t>(parts_.liveness->AgreedWallNow()));
   change->plan = [request, command](const ClusterView& view) -> Planned {
     command->mutable_register_backup()->clear_keyspace_ids();
     for (const kv::v1::Keyspace* const keyspace : KeyspacesToBackUp(view.state(), request)) {
@@ -176,7 +175,7 @@ void NodeAdminService::Handle(const CallContext& call, const kv::v1::RegisterBac
   change->done = [this, request, command, reply = std::move(reply)](
                      const absl::StatusOr<ClusterState>& state, bool /*changed*/) mutable {
     state.ok()
-        ? reply(BackupAnswerOf(*state, request, command->register_backup(), MedianWallMicros()))
+        ? reply(BackupAnswerOf(*state, request, command->register_backup(), AgreedWallMicros()))
         : reply(state.status());
   };
   changes_.Run(change);

@@ -106,7 +106,7 @@ absl::StatusOr<kv::v1::Keyspace> KeyspaceToCreate(const ClusterView& view, const
   wanted.set_name(name);
   ASSIGN_OR_RETURN(*wanted.mutable_policy(), CompleteRequestedPolicy(asked, view.feature_level()));
   const kv::v1::Keyspace* const found = FindKeyspace(view.state(), name);
-  if (found != nullptr && HasUnchosenLease(found->policy()) &&
+  if (found != nullptr && found->policy().lease() == kv::v1::LEASE_USE_ON && !IsQuorum(wanted) &&
       asked.lease() == kv::v1::LEASE_USE_UNSPECIFIED) {
     wanted.mutable_policy()->set_lease(kv::v1::LEASE_USE_ON);
   }
@@ -156,7 +156,7 @@ void NodeAdminService::Handle(const CallContext& /*call*/,
   }
   kv::v1::GetClusterStateResponse response = StateAnswerOf(**view, *context_->host, request);
   response.set_cluster_time_us(context_->ClusterTimeMicros());
-  response.set_wall_time_us(MedianWallMicros());
+  response.set_wall_time_us(AgreedWallMicros());
   reply(std::move(response));
 }
 

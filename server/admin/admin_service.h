@@ -66,8 +66,8 @@ class NodeAdminService final : public AdminService {
   void Dispatch(const CallContext& call, const AdminRpc& rpc) override;
 
  private:
-  // Returns the time of day, by the other nodes' clocks if this one's is wrong.
-  [[nodiscard]] uint64_t MedianWallMicros() const;
+  // Returns the time of day that most nodes agree on, or 0. The client then uses its own clock.
+  [[nodiscard]] uint64_t AgreedWallMicros() const;
   using View = std::shared_ptr<const ClusterView>;
 
   MethodHandler<kv::v1::InitRequest> Handle;

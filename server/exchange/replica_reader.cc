@@ -88,7 +88,8 @@ void ReplicaReader::AwaitBound(GroupId group, Duration bound, MonotonicTime arri
 }
 
 void ReplicaReader::RenewEarly(GroupId group, Duration bound) {
-  if (parts_.round_trips->To(parts_.host->LeaderOf(group)) == Duration::zero()) {
+  if (parts_.round_trips->Longest() == Duration::zero() &&
+      parts_.round_trips->To(parts_.host->LeaderOf(group)) == Duration::zero()) {
     return;
   }
   {

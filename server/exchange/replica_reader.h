@@ -89,7 +89,7 @@ class ReplicaReader {
   // Waits for a proof that is at most `bound` old at `arrived`, or fails with TOO_STALE.
   void AwaitBound(GroupId group, Duration bound, MonotonicTime arrived, MonotonicTime deadline,
                   Callback<Proof> done);
-  // Asks a distant leader for the next proof once the last is half used up, so that no read waits.
+  // Among distant nodes, asks for the next proof once the last is half used up, so no read waits.
   void RenewEarly(GroupId group, Duration bound);
   // Drops the proofs of groups that have no replica here any more.
   void ForgetRemoved() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);

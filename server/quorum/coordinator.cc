@@ -136,7 +136,8 @@ class ReadOperation : public std::enable_shared_from_this<ReadOperation> {
       return false;
     }
     answer_.found = verdict != ExpiryVerdict::kExpired;
-    answer_.ttl_ms = answer_.found ? TtlMsLeft(found_.expiry_us, WallMicrosOf(*context_)) : 0;
+    answer_.ttl_ms =
+        answer_.found ? TtlMsLeft(found_.expiry_us, ReadMicrosOf(*context_, partition_)) : 0;
     if (!answer_.found) {
       answer_.version = ExpiredVersionOf(answer_.version);
       found_.deleted = true;
@@ -301,14 +302,15 @@ class PageSettling : public std::enable_shared_from_this<PageSettling> {
     return false;
   }
 
-  // A key that the page has left out stays so: no later read finds less than its tombstone.
+  // The read may have asked other owners than the page, and so have missed a delete on only a few.
   void Replace(const std::string& key, QuorumRead* read) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
     std::vector<kv::v1::ScanEntry>& entries = page_.answer.entries;
-    const auto entry = std::ranges::lower_bound(
+    auto entry = std::ranges::lower_bound(
         entries, std::string_view(key), page_.order,
         [](const kv::v1::ScanEntry& each) { return std::string_view(each.key()); });
     if (entry == entries.end() || entry->key() != key) {
-      return;
+      entry = entries.emplace(entry);
+      entry->set_key(key);
     }
     if (!read->found) {
       entries.erase(entry);
@@ -550,6 +552,11 @@ void Coordinator::Write(QuorumPartition partition, QuorumValue value, MonotonicT
           value.deleted ? absl::OkStatus() : CheckOwnersHaveRoom(*context_, partition);
       !room.ok()) {
     done(std::move(room));
+    return;
+  }
+  if (partition.atomic && !partition.settles_expiry && value.ttl_ms.value_or(0) != 0) {
+    done(MakeError(kv::v1::REASON_NOT_AVAILABLE_YET, kv::v1::OUTCOME_NOT_DONE,
+                   "an atomic keyspace takes no ttl until all nodes are upgraded"));
     return;
   }
   RequestSampler* const sampler = context_->sampler;

@@ -24,6 +24,12 @@ uint64_t WallMicrosOf(const QuorumContext& context) {
   return static_cast<uint64_t>(std::max<WallMicros>(context.clock->WallNow(), 1));
 }
 
+uint64_t ReadMicrosOf(const QuorumContext& context, const QuorumPartition& partition) {
+  return partition.settles_expiry && context.agreed_now
+             ? static_cast<uint64_t>(std::max<WallMicros>(context.agreed_now(), 1))
+             : WallMicrosOf(context);
+}
+
 bool Renew(const QuorumContext& context, QuorumPartition* partition) {
   auto renewed = context.owners->Renewed(*partition);
   if (!renewed) {

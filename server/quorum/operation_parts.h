@@ -45,6 +45,9 @@ struct QuorumWrite {
 [[nodiscard]] size_t CountAlive(const QuorumContext& context, const QuorumPartition& partition);
 // Returns this node's wall clock, which decides expiry.
 [[nodiscard]] uint64_t WallMicrosOf(const QuorumContext& context);
+// Returns the time against which a read counts ttls. Where the owners' clocks decide on expiry, a
+// wrong local one has no say in that either.
+[[nodiscard]] uint64_t ReadMicrosOf(const QuorumContext& context, const QuorumPartition& partition);
 // Updates `partition` to a newer placement after owners refused it. Returns false if none is known.
 [[nodiscard]] bool Renew(const QuorumContext& context, QuorumPartition* partition);
 [[nodiscard]] internal::v1::OwnerRequest MergeOf(const QuorumValue& value, const Version& version);

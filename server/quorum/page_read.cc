@@ -248,7 +248,11 @@ void PageRead::OnPage(uint64_t round, size_t owner, absl::StatusOr<PageAnswer> p
       answers_[owner].may_answer_later =
           context_->owners->SeemsAlive(node) && !damaged_.contains(node);
     }
-    if (AreEnough(answers_, partition_.read_quorum)) {
+    // With fewer than W pages, every key of an atomic page would need a write.
+    const size_t awake =
+        QuorumPartition::CountLeast(answers_, [](const Answered& each) { return !each.silent; });
+    const size_t wanted = partition_.atomic ? std::min(partition_.write_quorum, awake) : 0;
+    if (AreEnough(answers_, std::max(partition_.read_quorum, wanted))) {
       ++round_;  // later answers are too late
       enough = std::move(answers_);
       partition = partition_;
@@ -284,7 +288,7 @@ std::vector<std::string> PageRead::UnsettledKeys(const std::vector<Answered>& an
       held.holders |= entry.version() == held.newest->version() ? uint64_t{1} << owner : 0;
     }
   }
-  const uint64_t now_us = WallMicrosOf(*context_);
+  const uint64_t now_us = ReadMicrosOf(*context_, partition);
   std::vector<std::string> keys;
   for (const auto& [key, held] : records) {
     const size_t holders = QuorumPartition::CountLeast(answers, [&](const Answered& each) {
@@ -328,7 +332,7 @@ void PageRead::Take(std::vector<Answered> answers, QuorumPartition partition) {
       return query_.order(merged->through, entry.key());
     });
   }
-  HideExpired(partition, WallMicrosOf(*context_), &merged->entries);
+  HideExpired(partition, ReadMicrosOf(*context_, partition), &merged->entries);
   if (keys_only_) {
     for (kv::v1::ScanEntry& entry : merged->entries) {
       entry.clear_value();

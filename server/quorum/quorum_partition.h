@@ -6,6 +6,7 @@
 #include <bit>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <string>
 #include <vector>
 
@@ -125,7 +126,8 @@ struct QuorumContext {
   OwnerClient* owners = nullptr;
   // If this is null, reads hedge after the same fixed delay as writes.
   LatencyTracker* read_times = nullptr;
-  RequestSampler* sampler = nullptr;  // null: no write is sampled
+  RequestSampler* sampler = nullptr;         // null: no write is sampled
+  std::function<WallMicros()> agreed_now{};  // Liveness::AgreedWallNow; if it is empty, `clock`'s
 };
 
 }  // namespace quorate

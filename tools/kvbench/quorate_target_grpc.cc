@@ -68,7 +68,7 @@ class QuorateTarget final : public Target {
   // shows that the one asked has come to lead, and that nothing is passed any more.
   void NoteServed(uint32_t partition, const kv::v1::ConsistencyReceipt& receipt) {
     const auto server = passed_ ? server_of_node_.find(receipt.node_id()) : server_of_node_.end();
-    if (server != server_of_node_.end()) {
+    if (server != server_of_node_.end() && receipt.served_by() != kv::v1::SERVED_BY_REPLICA) {
       partitions_[partition].leader = server->second;
     }
   }

@@ -14,6 +14,7 @@
 #include "server/jobs/backup/record_loads.h"
 #include "server/jobs/backup/snapshot_coordinator.h"
 #include "server/replication/clock_skew.h"
+#include "server/replication/expiry_time.h"
 #include "server/service/validate.h"
 
 namespace quorate {
@@ -59,8 +60,8 @@ absl::StatusOr<GroupPlace> PartitionOfJob(const kv::v1::Keyspace& keyspace, uint
   return GroupPlace{&keyspace, &keyspace.partitions(static_cast<int>(partition))};
 }
 
-// Returns the time of day if the clocks of most nodes show it, counting the silent ones too. The
-// median of the live nodes alone is not enough: of two, one wrong clock moves it.
+}  // namespace
+
 std::optional<WallMicros> AgreedTime(const ClusterView& view, const Liveness& liveness,
                                      WallMicros own_us) {
   const Duration offset = liveness.OwnClockOffset().value_or(Duration::zero());
@@ -77,10 +78,10 @@ std::optional<WallMicros> AgreedTime(const ClusterView& view, const Liveness& li
       agreeing += agrees ? 1 : 0;
     }
   }
-  return 2 * agreeing > nodes ? std::optional(median_us) : std::nullopt;
+  // A small offset may be only the delay of heartbeats.
+  const WallMicros time_us = std::chrono::abs(offset) <= kClockSkewMax ? own_us : median_us;
+  return 2 * agreeing > nodes ? std::optional(time_us) : std::nullopt;
 }
-
-}  // namespace
 
 template <class Response>
 struct Backups::OpenCall {
@@ -193,7 +194,11 @@ Coroutine<kv::v1::RecordPage> Backups::Serve(SharedView view, kv::v1::ReadRecord
   }
   CO_ASSIGN(kv::v1::RecordPage page, reads_.Read(view, *place, std::move(request), deadline));
   if (IsQuorum(**keyspace)) {
-    page.set_ttls_from_us(static_cast<uint64_t>(parts_.clock->WallNow()));
+    page.set_ttls_from_us(static_cast<uint64_t>(parts_.liveness->AgreedWallNow()));
+    for (kv::v1::StoredRecord& record : *page.mutable_records()) {
+      record.set_ttl_ms(TtlMsLeft(record.expiry_us(), page.ttls_from_us()));
+      record.clear_expiry_us();
+    }
   }
   co_return page;
 }

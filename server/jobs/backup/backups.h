@@ -2,6 +2,7 @@
 #define SERVER_JOBS_BACKUP_BACKUPS_H_
 
 #include <memory>
+#include <optional>
 
 #include "common/periodic_task.h"
 #include "common/random.h"
@@ -12,6 +13,11 @@
 #include "server/jobs/backup/retention_timers.h"
 
 namespace quorate {
+
+// Returns the time of day if the clocks of most nodes show it, counting the silent ones too. The
+// median of the live nodes alone is not enough: of two, one wrong clock moves it.
+[[nodiscard]] std::optional<WallMicros> AgreedTime(const ClusterView& view,
+                                                   const Liveness& liveness, WallMicros own_us);
 
 // A node's part in backups and restores (docs/internals/backups.md): the calls that any node
 // serves, and the timers of kept keyspaces. The caller must have authorized the requests.

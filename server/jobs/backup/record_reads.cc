@@ -70,6 +70,7 @@ Coroutine<RecordPage> RecordReads::Read(SharedView view, GroupPlace place,
   QuorumPartition partition = QuorumPartitionIn(*view, *place.keyspace, *place.placement,
                                                 {OverlappingReadQuorum(*place.keyspace)});
   partition.sloppy = false;
+  partition.atomic = false;  // a backup need not write back, so it needs no W owners
   co_return co_await ReadOwners(std::move(partition), std::move(request), deadline);
 }
 
@@ -145,7 +146,7 @@ Coroutine<RecordPage> RecordReads::ReadOwners(QuorumPartition partition, ReadRec
     record.set_key(std::move(*entry.mutable_key()));
     record.set_value(std::move(*entry.mutable_value()));
     record.set_version(std::move(*entry.mutable_version()));
-    record.set_ttl_ms(entry.ttl_ms());
+    record.set_expiry_us(entry.expiry_us());  // Backups turns it into a ttl
     *record.mutable_siblings() = std::move(*entry.mutable_siblings());
   }
   co_return page;
