@@ -82,7 +82,7 @@ TEST_F(CoordinatorTest, AnAtomicScanWritesBackValuesDeletionsAndExpiries) {
   const std::string older = Version::Make(1, 10).ToBytes();
   const std::string newer = Version::Make(1, 20).ToBytes();
   for (uint64_t node = 1; node <= 3; ++node) {
-    for (const char* key : {"deleted", "expired", "put"}) {
+    for (const char* key : {"deleted", "expired", "put", "stays"}) {
       OwnerOn(node).values[key].set_version(older);
       OwnerOn(node).values[key].set_value("old");
     }
@@ -104,6 +104,11 @@ TEST_F(CoordinatorTest, AnAtomicScanWritesBackValuesDeletionsAndExpiries) {
       entry.set_version(stored.version());
       entry.set_expiry_us(stored.expiry_us());
     }
+    // No owner that the read of this key asks has its delete.
+    if (owner.node == NodeId(1)) {
+      page.deleted.push_back(static_cast<uint32_t>(page.entries.size() - 1));
+      page.entries.back().set_version(Version::Make(1, 20).ToBytes());
+    }
     done(std::move(page));
   };
   std::optional<absl::StatusOr<PageAnswer>> page;
@@ -113,7 +118,8 @@ TEST_F(CoordinatorTest, AnAtomicScanWritesBackValuesDeletionsAndExpiries) {
                         [&](absl::StatusOr<PageAnswer> got) { page = std::move(got); });
   time_.RunUntil([&] { return page.has_value(); });
   const std::vector<kv::v1::ScanEntry> entries = page.value().value().entries;
-  ASSERT_EQ(entries.size(), 1U);
+  ASSERT_EQ(entries.size(), 2U);
+  EXPECT_EQ(entries[1].key(), "stays");
   EXPECT_EQ(entries[0].key(), "put");
   EXPECT_EQ(entries[0].value(), "");
   EXPECT_EQ(OwnerOn(2).values["put"].value(), "new");

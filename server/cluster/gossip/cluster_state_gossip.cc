@@ -12,6 +12,9 @@ namespace {
 
 uint64_t EpochOf(const ClusterView* view) { return view == nullptr ? 0 : view->epoch(); }
 
+// A longer round trip is an echo of this node's previous run, which had another steady clock.
+constexpr int64_t kEchoUsMax = 60'000'000;
+
 Duration ClampedMicros(int64_t time_us) {
   constexpr int64_t kCenturyUs = int64_t{3'155'760'000} * 1'000'000;  // fits a Duration
   return std::chrono::microseconds(std::clamp(time_us, -kCenturyUs, kCenturyUs));
@@ -152,7 +155,11 @@ void ClusterStateGossip::OnHeartbeat(const internal::v1::Envelope& envelope,
   }
   if (heartbeat.wall_us() > 0) {
     const int64_t ahead_us = heartbeat.wall_us() - static_cast<int64_t>(clock_->WallNow());
-    parts_.liveness->HeardClock(sender, ClampedMicros(ahead_us));
+    const auto round_trip_us =
+        heartbeat.has_echo_us() ? static_cast<int64_t>(NowUs() - heartbeat.echo_us()) : 0;
+    parts_.liveness->HeardClock(
+        sender, ClampedMicros(ahead_us),
+        ClampedMicros(round_trip_us > 0 && round_trip_us < kEchoUsMax ? round_trip_us : 0));
   }
   if (heartbeat.epoch() > EpochOf(view) && !IsAlreadyPulling(envelope, view)) {
     PullFrom(envelope, view);

@@ -95,8 +95,9 @@ class Liveness {
     return found != slow_links_.end() && clock_->Now() - found->second <= dead_after_;
   }
 
-  // Records how far the peer's clock is ahead of ours, minus the heartbeat's transit time.
-  void HeardClock(NodeId node_id, Duration ahead) {
+  // Records how far the peer's clock is ahead of ours, minus the heartbeat's transit time. That was
+  // at most `round_trip`, if the heartbeat has measured one.
+  void HeardClock(NodeId node_id, Duration ahead, Duration round_trip = {}) {
     const MutexLock lock(&mutex_);
     std::deque<Duration>& heard = clocks_[node_id];
     heard.push_back(ahead);
@@ -105,7 +106,8 @@ class Liveness {
     }
     const Comparison own{.at = clock_->Now(), .own_wall_us = clock_->WallNow()};
     compared_[node_id] = own;
-    highest_[node_id].Add(own.WallAtZero() + ahead / kMicrosecond, own.at, dead_after_);
+    highest_[node_id].Add(own.WallAtZero() + (ahead + round_trip) / kMicrosecond, own.at,
+                          dead_after_);
     std::vector<WallMicros> zeros = {own.WallAtZero()};
     for (const auto& [peer, compared] : compared_) {
       if (own.at - compared.at <= dead_after_) {

@@ -56,6 +56,8 @@ TEST(LivenessTest, HeartbeatsThatWereHeldUpDoNotLowerAClocksUpperBound) {
   liveness.HeardClock(peer, seconds(-10));
   EXPECT_EQ(liveness.WallClockOf(peer).value_or(WallBounds()).max_us, time.WallNow() - behind_us)
       << "it was set back";
+  liveness.HeardClock(peer, seconds(-10), /*round_trip=*/seconds(10));
+  EXPECT_EQ(liveness.WallClockOf(peer), (WallBounds{time.WallNow() - behind_us, time.WallNow()}));
 }
 
 TEST(LivenessTest, OnlyTheClockThatDiffersFromMostIsOff) {

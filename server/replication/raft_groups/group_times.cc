@@ -90,7 +90,7 @@ absl::StatusOr<raft::LogIndex> Group::Propose(WriteRequest& request, MonotonicTi
                                                        : node_.ProposeChunks(chunks, now));
   recent_values_.Add(request.command(), position.index);
   times_.Proposed(stamp, now);
-  stops_.OnProposed(position.index);
+  stops_.OnProposed(request.command(), position.index);
   request.counted_until = times_.last_at();
   context_->SawStamp(stamp);
   request.MarkProposed(position.term, position.index);
@@ -111,7 +111,8 @@ std::optional<ExpiryRequest> Group::NextExpiryRequest(MonotonicTime now) const {
   const auto membership = spec_.moving                ? kMoving
                           : spec_.members.size() == 1 ? kSoleReplica
                                                       : kStable;
-  const auto logged_at = stops_.WantsCommand() ? now - ExpiryPace::kLogTimeEvery : times_.last_at();
+  const auto logged_at =
+      times_.last_at() - (stops_.WantsCommand() ? ExpiryPace::kLogTimeEvery : Duration());
   return InService() && IsLeader() && !pause_.HoldsWrites()
              ? expiry_.NextRequest(node_.term(), logged_at, membership, now)
              : std::nullopt;

@@ -48,7 +48,8 @@ bool StopCounter::Follow(MonotonicTime now) {
     awaits_clocks_ = lags_;
     at_election_.reset();
     applied_at_.reset();
-    first_.reset();
+    expire_.reset();
+    has_proposed_ = has_waited_ = false;
   }
   if (awaits_clocks_) {
     latest_ = at_election_ = ReadClocks(now);
@@ -74,7 +75,7 @@ std::optional<StopCounter::Reading> StopCounter::ReadClocks(MonotonicTime now) c
 }
 
 uint64_t StopCounter::MsAtLeast(MonotonicTime now) const {
-  if (!at_election_ || first_) {
+  if (!at_election_ || has_proposed_) {
     return 0;
   }
   // The earlier bound may be of another clock, which was behind by the skew and a heartbeat's
@@ -91,11 +92,26 @@ absl::StatusOr<CommandWallTimes> StopCounter::TimesOfNext(MonotonicTime now) {
     return absl::UnavailableError("the new leader has not heard the other replicas' clocks yet");
   }
   if (!latest_ || now >= latest_->at + kReadClocksEvery) {
-    latest_ = ReadClocks(now);
+    latest_ = ReadClocks(now).or_else([this] { return latest_; });
   }
+  if (!latest_) {
+    return CommandWallTimes();
+  }
+  // While too few voters are heard, the last reading stands, and the own clock may only raise it.
+  const Duration age = now - latest_->at;
+  const auto drift = std::chrono::ceil<Duration>(age * context_->options.clock_drift_max);
+  const uint64_t own_ms =
+      age < kReadClocksEvery ? 0 : WallMsAfter(context_->runtime.clock->WallNow(), {});
   return CommandWallTimes{
       .ms_min = MsAtLeast(now),
-      .ms_max = latest_ ? WallMsAfter(latest_->bounds.max_us, now - latest_->at) + 1 : 0};
+      .ms_max = std::max(WallMsAfter(latest_->bounds.max_us, age + drift), own_ms) + 1};
+}
+
+void StopCounter::OnProposed(const internal::v1::Command& command, raft::LogIndex index) {
+  has_proposed_ = true;
+  if (command.has_expire() && !expire_) {
+    expire_ = index;
+  }
 }
 
 void StopCounter::OnApplied(const AppliedNotice& notice) {
@@ -109,10 +125,11 @@ void StopCounter::Update(MonotonicTime counted_from, MonotonicTime now) {
     return;
   }
   applied_at_ = applied_at_.value_or(now);
-  if (!has_rows_ || applied_ms_max_ == 0 || now >= *applied_at_ + kWaitMax) {
+  has_waited_ = now >= *applied_at_ + kWaitMax;
+  if (!has_rows_ || applied_ms_max_ == 0) {
     lags_ = false;
-  } else if (first_) {
-    lags_ = applied_ < *first_;
+  } else if (has_proposed_) {
+    lags_ = !expire_ || applied_ < *expire_;
   } else if (!awaits_clocks_) {
     const auto counted_ms = (now - counted_from) / std::chrono::milliseconds(1);
     lags_ = MsAtLeast(now) > applied_ms_max_ + static_cast<uint64_t>(counted_ms);

@@ -42,15 +42,16 @@ class StopCounter {
   void Notice(const raft::Message& message);
   // Returns the wall times for a command proposed now, or an error while it must wait for them.
   [[nodiscard]] absl::StatusOr<CommandWallTimes> TimesOfNext(MonotonicTime now);
-  void OnProposed(raft::LogIndex index) { first_ = first_.value_or(index); }
+  void OnProposed(const internal::v1::Command& command, raft::LogIndex index);
   void OnApplied(const AppliedNotice& notice);
   // Decides whether the group time lags. The steady clock has counted since `counted_from`.
   void Update(MonotonicTime counted_from, MonotonicTime now);
 
   // Returns whether this leader may have records that expired in a stop, so that reads must wait.
-  [[nodiscard]] bool lags() const { return lags_; }
-  // Returns whether that ends only with another command.
-  [[nodiscard]] bool WantsCommand() const { return lags_ && applied_at_ && !first_; }
+  [[nodiscard]] bool lags() const { return lags_ && !has_waited_; }
+  // Returns whether it must propose an ExpireCommand to hide them. Another command might meet a
+  // lock.
+  [[nodiscard]] bool WantsCommand() const { return lags_ && applied_at_ && !expire_; }
 
  private:
   // The steady clock carries the bounds forward from `at`.
@@ -81,7 +82,9 @@ class StopCounter {
   bool awaits_clocks_ = false;
   std::optional<Reading> at_election_;
   std::optional<MonotonicTime> applied_at_;  // when it had applied an entry of that term
-  std::optional<raft::LogIndex> first_;      // its first command
+  bool has_proposed_ = false;
+  std::optional<raft::LogIndex> expire_;  // its first ExpireCommand
+  bool has_waited_ = false;               // for kWaitMax since `applied_at_`
   bool lags_ = false;
 };
 

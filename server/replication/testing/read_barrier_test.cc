@@ -111,8 +111,7 @@ TEST_F(ReadBarrierTest, AReadJoinsOnlyAMessageThatIsSentAfterIt) {
   EXPECT_EQ(TakeAsked(), (std::vector<uint64_t>{2, 2}));
 }
 
-// The group is quiet, so no timer tells its leader that it is cut off: its clock might as well have
-// stood still.
+// The group is quiet, so its leader notices only late that it is cut off.
 TEST_F(ReadBarrierTest, ADeposedLeaderServesNoOldValue) {
   cluster_.scheduler.RunFor(seconds(10));
   Depose();
