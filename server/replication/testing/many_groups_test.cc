@@ -24,12 +24,9 @@ class ManyGroupsTest : public ::testing::Test {
  protected:
   ManyGroupsTest() {
     for (uint64_t id = 1; id <= kNodes; ++id) {
-      nodes_.push_back(std::make_unique<TestNode>(
-          NodeId(id), &scheduler_, ReplicaHost::Options{},
-          [this, id](NodeId to, std::vector<internal::v1::RaftMessage> messages) {
-            Send(NodeId(id), to, std::move(messages));
-          },
-          [](NodeId, internal::v1::SnapshotMessage) {}));
+      nodes_.push_back(
+          std::make_unique<TestNode>(NodeId(id), &scheduler_, ReplicaHost::Options{}, nullptr));
+      nodes_.back()->send_raft = std::bind_front(&ManyGroupsTest::Send, this, NodeId(id));
       nodes_.back()->Start();
       SetReplicas(id, 1);
     }

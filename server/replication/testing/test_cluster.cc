@@ -124,6 +124,9 @@ void TestNode::Stop() {
 }
 
 void TestNode::SendRaft(NodeId to, std::vector<internal::v1::RaftMessage> messages) {
+  if (network_ == nullptr) {
+    return send_raft(to, std::move(messages));
+  }
   network_->messages_sent_ += messages.size();
   if (network_->on_message) {
     std::ranges::for_each(messages, std::ref(network_->on_message));
@@ -134,12 +137,18 @@ void TestNode::SendRaft(NodeId to, std::vector<internal::v1::RaftMessage> messag
 }
 
 void TestNode::SendSnapshot(NodeId to, internal::v1::SnapshotMessage message) {
+  if (network_ == nullptr) {
+    return;
+  }
   network_->Deliver(id, to, [from = id, message = std::move(message)](ReplicaHost& at) mutable {
     at.StepSnapshot(from, std::move(message));
   });
 }
 
 void TestNode::SendBarrier(NodeId to, internal::v1::BarrierMessage message) {
+  if (network_ == nullptr) {
+    return;
+  }
   network_->barrier_messages.emplace_back(to, message);
   network_->Deliver(id, to, [from = id, message = std::move(message)](ReplicaHost& at) {
     at.StepBarrier(from, message);

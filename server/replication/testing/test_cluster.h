@@ -126,6 +126,8 @@ class TestNode final : public ReplicaTransport, public ReplicaListener {
   void OnChecked(const internal::v1::CheckReport& report) override { checks.push_back(report); }
 
   const NodeId id;
+  // A node without a `network` sends its Raft messages by this, and no others.
+  std::function<void(NodeId to, std::vector<internal::v1::RaftMessage>)> send_raft;
   FakeCluster cluster;
   std::unique_ptr<DataStore> data;
   std::unique_ptr<LogStore> log;
