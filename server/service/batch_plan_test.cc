@@ -196,7 +196,7 @@ TEST(BatchPlanTest, TtlsMustSuitTheKeyspace) {
   EXPECT_EQ(FieldNamedBy(CheckBatchIn(request, RoutingRule::kTag, policy)),
             "operations[1].put.ttl_ms");
   put.set_ttl_ms(1);
-  policy.set_atomic(true);
+  policy.set_conflict(kv::v1::CONFLICT_SIBLINGS);
   EXPECT_EQ(FieldNamedBy(CheckBatchIn(request, RoutingRule::kTag, policy)),
             "operations[1].put.ttl_ms");
 }

@@ -357,6 +357,7 @@ TEST_F(NodeTest, AStopEndsWhatIsOpenAndSaysWhatBecameOfIt) {
         kv::v1::CreateKeyspaceRequest request;
         request.set_name("orders");
         request.mutable_policy()->set_replication(kv::v1::REPLICATION_QUORUM);
+        request.mutable_policy()->set_atomic(false);  // so that a write is sent at once
         request.mutable_policy()->set_replicas(3);
         request.mutable_policy()->set_partitions(4);
         machines_[0].node->admin_service()->Call(context, request, std::move(reply));

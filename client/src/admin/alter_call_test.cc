@@ -205,7 +205,7 @@ TEST_F(AlterCallTest, AChangeUnderWayIsWhatTheNextOneBeginsFrom) {
   auto* const change = state_.mutable_keyspaces(0)->mutable_change();
   *change->mutable_from() = AllTurned();
   *change->mutable_to() = AllTurned();
-  change->mutable_to()->clear_atomic();
+  change->mutable_to()->set_atomic(false);
   EXPECT_TRUE(Alter({.value_bytes_max = 4096}).ok());
   EXPECT_EQ(Differing(change->to(), sent_.back().policy()),
             (std::set<std::string>{"value_bytes_max"}));

@@ -142,6 +142,7 @@ TEST_F(ExpiryTest, OneWrongClockNeitherLengthensNorShortensAStop) {
       scheduler_.RunFor(seconds(10));
       cluster_.machine(machine).clock().JumpWall(wrong_by);
       StartAll();
+      scheduler_.RunFor(seconds(5));  // earlier removals are applied again
       ExpectRemovalAt(sent + seconds(20), seconds(1) + kLate);
       cluster_.machine(machine).clock().JumpWall(-wrong_by);
       scheduler_.RunFor(seconds(5));
