@@ -388,7 +388,7 @@ void PeerReceiveStream::Begin() {
     refusal = {grpc::StatusCode::RESOURCE_EXHAUSTED, "too many peer streams"};
   } else if (IsTlsFromNonNode(context_)) {
     refusal = {grpc::StatusCode::PERMISSION_DENIED,
-               "the peer port accepts only certificates named node"};
+               "the peer port accepts only nodes' certificates"};
   }
   if (!refusal.ok()) {
     phase_ = Phase::kFinishing;

@@ -213,6 +213,22 @@ class NodeTest(ClusterTest):
         self.assert_code(0, run(curl))
         self.assert_code(35, run([*curl, "--tls-max", "1.2", "--ciphers", "ECDHE-RSA-AES128-SHA"]))
 
+    def test_the_name_node_alone_does_not_open_the_peer_port(self):
+        self.start_one()
+
+        def delivery_with(*extensions):
+            self.certs.issue("caller", "/CN=node", *extensions)
+            files = (self.certs.ca, self.certs.path("caller.key"), self.certs.path("caller.crt"))
+            credentials = grpc.ssl_channel_credentials(*(read(path).encode() for path in files))
+            with grpc.secure_channel(f"127.0.0.1:{self.node.peer_port}", credentials,
+                                     [("grpc.enable_http_proxy", 0)]) as channel:
+                deliver = channel.stream_unary("/internal.v1.Peer/Deliver")
+                return deliver.future(iter(()), timeout=PATIENCE_S, wait_for_ready=True).code()
+
+        self.assertEqual(delivery_with(*OF_NODE), grpc.StatusCode.OK)
+        self.assertEqual(delivery_with(OF_NODE[1]), grpc.StatusCode.PERMISSION_DENIED)
+        self.assertEqual(delivery_with(OF_NODE[0], "extendedKeyUsage=clientAuth"), grpc.StatusCode.PERMISSION_DENIED)
+
     def test_a_chain_that_no_handshake_takes_is_refused(self):
         self.certs.issue("ca", "/CN=weak", *OF_AUTHORITY, by=None, key="rsa:1024")
         self.certs.issue("node", "/CN=node", *OF_NODE)

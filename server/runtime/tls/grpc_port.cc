@@ -2,6 +2,7 @@
 
 #include <grpc/grpc_security.h>
 #include <grpcpp/security/server_credentials.h>
+#include <openssl/x509v3.h>
 #include <unistd.h>
 
 #include <bit>
@@ -9,6 +10,7 @@
 #include "common/address.h"
 #include "common/local_accounts.h"
 #include "common/status_macros.h"
+#include "common/tls/certificate.h"
 #include "common/tls/grpc_exit.h"
 #include "server/runtime/log.h"
 #include "server/runtime/tls/node_tls.h"
@@ -71,6 +73,19 @@ std::string AddressInPeerUri(std::string_view peer) {
     }
   }
   return address;
+}
+
+// The common name is not enough, since another CA may give it to a user. A node starts only with a
+// certificate that passes this.
+bool ShowsNodeCertificate(const grpc::AuthContext& auth) {
+  const std::vector<grpc::string_ref> shown =
+      auth.FindPropertyValues(GRPC_X509_PEM_CERT_PROPERTY_NAME);
+  if (shown.size() != 1) {
+    return false;
+  }
+  const auto chain = ParseCertificates({shown[0].data(), shown[0].size()});
+  return chain.ok() && CheckNamedNode(chain->front()).ok() &&
+         X509_check_purpose(chain->front().x509(), X509_PURPOSE_SSL_SERVER, 0) == 1;
 }
 
 }  // namespace
@@ -177,8 +192,8 @@ bool IsTlsFromNonNode(const grpc::ServerContext& context) {
   };
   // A resumed session presents no certificate, and the original may have expired. Nodes never
   // resume sessions.
-  const bool is_node =
-      CertificateNameOf(context) == kNodeName && !is(GRPC_SSL_SESSION_REUSED_PROPERTY, "true");
+  const bool is_node = ShowsNodeCertificate(*context.auth_context()) &&
+                       !is(GRPC_SSL_SESSION_REUSED_PROPERTY, "true");
   return !is_node && !is(GRPC_TRANSPORT_SECURITY_TYPE_PROPERTY_NAME, "insecure");
 }
 
