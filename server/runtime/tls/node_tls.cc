@@ -73,10 +73,12 @@ absl::Status NodeTls::Reload() {
     return absl::OkStatus();
   }
   ASSIGN_OR_RETURN(auto texts, ReadTlsTexts(paths_));
-  if (const auto used = keys(); used != nullptr && used->texts == texts) {
+  const WallSeconds now = WallSecondsOf(*clock_);
+  if (const auto used = keys();
+      used != nullptr && used->texts == texts && now < used->valid_until) {
     return absl::OkStatus();
   }
-  ASSIGN_OR_RETURN(auto judged, JudgeNodeKeys(std::move(texts), paths_, WallSecondsOf(*clock_)));
+  ASSIGN_OR_RETURN(auto judged, JudgeNodeKeys(std::move(texts), paths_, now));
   LogInfo("tls/files_taken", {{"mode", kTlsModeNames.at(static_cast<size_t>(mode_))},
                               {"issuer", judged.material.chain.front().issuer()},
                               {"valid_until", DateText(judged.valid_until)},

@@ -57,6 +57,19 @@ TEST_F(NodeTlsTest, GoesOnWithWhatItHasUntilTheFilesFitTogether) {
   EXPECT_EQ(metrics_.Sum("quorate_tls_valid_seconds"), 7200);
 }
 
+TEST_F(NodeTlsTest, ReportsUnchangedFilesOnceTheyHaveExpired) {
+  const auto tls = *Open(authority_.Node("a", Hours(-1, 1)));
+  const auto first = tls->keys();
+  clock_.RunFor(std::chrono::hours(2));
+  tls->Refresh();
+  EXPECT_EQ(metrics_.Sum("quorate_tls_files_refused"), 1);
+  EXPECT_EQ(tls->keys(), first);
+
+  authority_.Node("a", Hours(-1, 1));
+  tls->Refresh();
+  EXPECT_EQ(metrics_.Sum("quorate_tls_files_refused"), 0);
+}
+
 TEST_F(NodeTlsTest, TakesUpACertificateOnceItsTimeHasCome) {
   const auto tls = *Open(authority_.Node("a", Hours(-1, 2)));
   const auto first = tls->keys();
