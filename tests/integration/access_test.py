@@ -16,7 +16,7 @@ import threading
 import grpc
 
 import cluster
-from cluster import DONE, NOT_FOUND, PATIENCE_S, REFUSED, TREE, USAGE, ClusterTest, free_ports, run, wait_until
+from cluster import DONE, NOT_FOUND, PATIENCE_S, REFUSED, TREE, UNKNOWN, USAGE, ClusterTest, free_ports, run, wait_until
 from plain_grpc import CHANNEL_OPTIONS, detail_of, messages
 from tls_test import Authority, read
 
@@ -442,6 +442,18 @@ class ThreeNodesTest(Secured):
         self.admin("put", "k", "a", "secret")
         self.assertEqual(watch.wait(PATIENCE_S), NOT_AUTHORISED)
         self.assertNotIn("secret", read(watched))
+
+    def test_a_revocation_that_a_node_has_not_heard_of_is_no_success(self):
+        self.add_user("shop", ("read", "k"), ("read", "other"))
+        token, = self.admin("user", "list").json()["users"][0]["token_ids"]
+        self.cluster.nodes[2].stop()
+        self.admin("grant", "shop", "write", "k")
+        self.admin("revoke", "shop", "other", "--accept-unreached")
+        for words in (["revoke", "shop", "k"], ["token", "drop", "shop", token], ["user", "drop", "shop"]):
+            result = self.cluster.kvctl(*self.flags_of("admin"), *words)
+            self.assert_code(UNKNOWN, result)
+            self.assertIn("--accept-unreached", result.errors)
+        self.assertEqual(self.admin("user", "list").json()["users"], [])
 
     def test_a_node_that_was_down_is_named_and_stops_if_it_came_back_with_less(self):
         away = self.cluster.nodes[2]

@@ -44,7 +44,8 @@ class AccessChanger {
 
   absl::Status Run(const client::AccessChange& change, const std::string& absent) {
     RETURN_IF_ERROR(Send(change));
-    if (!result_.changed && !absent.empty()) {
+    const bool revokes = !absent.empty();
+    if (!result_.changed && revokes) {
       context_.Report(CheckLaggingNodes());
       return CommandError(kExitNotFound, "not-found", absent);
     }
@@ -58,7 +59,7 @@ class AccessChanger {
     if (Lifts()) {
       context_.Remark("the rules of other patterns that match still apply: see `kvctl quota list`");
     }
-    return CheckLaggingNodes();
+    return CheckLaggingNodes(revokes && !flags_.accepts_unreached);
   }
 
   // Programs may reload the token file, so it is replaced only once the new token is valid.
@@ -138,17 +139,18 @@ class AccessChanger {
     }
   }
 
-  absl::Status CheckLaggingNodes() {
+  absl::Status CheckLaggingNodes(bool needs_all = false) {
     const std::string behind = BehindText(result_.behind);
-    if (!result_.behind.busy.empty()) {
+    const bool is_busy = !result_.behind.busy.empty();
+    if (is_busy || (needs_all && !behind.empty())) {
       return CommandError(
           {.code = kExitUnknown,
            .reason = "not-everywhere",
            .outcome = "unknown",
            .message = fmt::format(
                "the change is committed, but not yet enforced everywhere: {}; `kvctl user "
-               "list` shows which nodes lag",
-               behind)});
+               "list` shows which nodes lag{}",
+               behind, is_busy ? "" : ", and --accept-unreached makes this a warning")});
     }
     if (!behind.empty()) {
       context_.Notify("unreached", behind);

@@ -23,6 +23,7 @@ struct AccessFlags {
   std::optional<uint64_t> bytes{};
   std::optional<uint64_t> stored{};
   std::string audit;
+  bool accepts_unreached = false;
   bool dry_run = false;
 };
 
@@ -30,7 +31,8 @@ void AddDryRunFlag(Command& command, AccessFlags& flags);
 void AddPatternArgument(Command& command, AccessFlags& flags);
 
 // Applies the change and prints the result. If nothing changed and `absent` is not empty, fails
-// with that message: a typo must not look like a revoked permission.
+// with that message: a typo must not look like a revoked permission. Such a change takes access
+// away, so it also fails while a node is unreached, unless the flags accept that.
 absl::Status ChangeAccess(Context& context, const AccessFlags& flags,
                           const client::AccessChange& change, const std::string& absent = "");
 // Applies a change that adds `token`, then prints or saves the token.

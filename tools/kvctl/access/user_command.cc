@@ -93,6 +93,13 @@ void AddUserArgument(Command& command, AccessFlags& flags) {
   command.Argument("USER", &flags.user);
 }
 
+void AddUnreachedFlag(Command& command, AccessFlags& flags) {
+  command
+      .Flag("--accept-unreached", &flags.accepts_unreached,
+            "succeed even if a node cannot be reached")
+      .NoEnvironment();
+}
+
 void AddSaveFlag(Command& command, AccessFlags& flags) {
   command
       .Flag("--save FILE", &flags.save,
@@ -111,6 +118,7 @@ void AddTokenCommand(Command& root, AccessFlags& flags) {
 
   Command& drop = token.Add("drop", "Revoke a token", RunTokenDrop, flags);
   AddUserArgument(drop, flags);
+  AddUnreachedFlag(drop, flags);
   drop.Argument("ID", &flags.token_id, "as `kvctl user list` shows it");
   drop.examples = {{"kvctl token drop shop 1f3a09c4", "revoke the old token once it is unused"}};
 }
@@ -140,7 +148,8 @@ void AddUserCommand(Command& root) {
   Command& drop =
       user.Add("drop", "Delete a user; its certificates stop working too", RunUserDrop, flags);
   AddUserArgument(drop, flags);
-  drop.examples = {{"kvctl user drop anna", "returns once all live nodes refuse her"}};
+  AddUnreachedFlag(drop, flags);
+  drop.examples = {{"kvctl user drop anna", "returns once all nodes refuse her"}};
   AddTokenCommand(root, flags);
 
   Command& grant = root.Add("grant", "Set a user's permission on keyspaces", RunGrant, flags);
@@ -156,6 +165,7 @@ void AddUserCommand(Command& root) {
       root.Add("revoke", "Remove a grant, and wait until that takes effect", RunRevoke, flags);
   AddUserArgument(revoke, flags);
   AddPatternArgument(revoke, flags);
+  AddUnreachedFlag(revoke, flags);
   revoke.examples = {{"kvctl revoke shop orders", "other matching grants still apply"}};
 }
 
