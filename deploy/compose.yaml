@@ -33,6 +33,8 @@ x-environment: &environment
   KVD_CACHE_BYTES: 256MiB
   # For kvctl inside the containers.
   KVCTL_ENDPOINTS: node-1:7400,node-2:7400,node-3:7400
+  # It sorts a large export here, since the root is read-only.
+  TMPDIR: /var/lib/quorate
 
 services:
   node-1:

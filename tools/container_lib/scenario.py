@@ -206,6 +206,8 @@ def _check_failures(cluster):
     cluster.kvctl("put", "orders", "cart{anna}", "2 apples")
     expect(cluster.kvctl("get", "orders", "cart{anna}", at="node-2") == "2 apples",
            "three nodes: what was put through one is read through another")
+    scratch = engine.run("exec", cluster.container("node-1"), "sh", "-c", 'test -w "$TMPDIR"', check=False)
+    expect(scratch.returncode == 0, "a large export has a directory to be sorted in")
     engine.run("kill", "--signal", "KILL", cluster.container("node-3"))
     expect(cluster.kvctl("get", "orders", "cart{anna}") == "2 apples", "read with a node killed")
     cluster.kvctl("put", "orders", "cart{ben}", "1 pear")
