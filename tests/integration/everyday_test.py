@@ -10,7 +10,7 @@ import subprocess
 import unittest.mock
 
 import cluster
-from cluster import CANNOT_SERVE, DONE, NOT_FOUND, PATIENCE_S, USAGE, ClusterTest, wait_until
+from cluster import CANNOT_SERVE, DONE, NOT_FOUND, PATIENCE_S, UNKNOWN, USAGE, ClusterTest, wait_until
 
 DEGRADED = 11
 
@@ -83,6 +83,28 @@ class EverydayTest(ClusterTest):
         # The advice is left out where it would keep the error waiting.
         wait_until(lambda: "did you mean t?" in self.nodes.kvctl("get", "T", "a", "b", output="plain").errors,
                    PATIENCE_S, "the keyspace that was meant is named")
+
+    def test_a_command_that_wrote_some_keys_does_not_say_that_nothing_was_applied(self):
+        self.start(3)
+        self.assert_code(DONE, self.nodes.kvctl("health", "--wait", "4m"))
+        self.nodes.create_keyspace("one", "--partitions", "8", replicas=1)
+        keys = [f"k{number}" for number in range(40)]
+        self.fill("one", keys)
+        owner, = self.nodes.kvctl("locate", "one", keys[0]).json()["nodes"]
+        dead = next(node["address"] for node in self.nodes.status()["nodes"] if node["id"] == owner)
+        next(node for node in self.nodes.nodes if node.address == dead).kill()
+        live = [node for node in self.nodes.nodes if node.address != dead]
+        lines = "".join(json.dumps({"op": "put", "key": key, "value": "v"}) + "\n" for key in keys).encode()
+
+        def is_partly_done(*words):
+            result = self.nodes.kvctl(*words, stdin=lines, timeout=2, endpoints=live)
+            rows = result.json()["results"] if result.output else []
+            if not any("version" in row for row in rows):
+                return False
+            self.assert_code(UNKNOWN, result)
+            return True
+        for words in (("batch", "one", "-"), ("del", "one", *keys)):
+            wait_until(lambda: is_partly_done(*words), PATIENCE_S, "the live nodes take their keys")
 
     def test_a_prefix_is_counted_and_confirmed_before_it_goes(self):
         self.start(1)

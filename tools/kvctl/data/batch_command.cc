@@ -122,7 +122,11 @@ absl::Status PrintBatch(Context& context, const client::BatchOperations& operati
   Table table({"op", "key", "outcome", "version", "value", "detail"});
   Json results = Json::array();
   size_t failed = 0;
+  size_t written = 0;
   for (size_t i = 0; i < result.operations.size(); ++i) {
+    const OperationKind kind = operations.all()[i].kind;
+    const bool writes = kind != OperationKind::kGet && kind != OperationKind::kCheck;
+    written += writes && result.operations[i].ok() ? 1 : 0;
     failed += Served(operations.all()[i], result.operations[i]) ? 0 : 1;
     table.Add(ResultRow(context, operations.all()[i], result.operations[i]));
     results.push_back(ResultJson(operations.all()[i], result.operations[i], context.base64()));
@@ -131,6 +135,9 @@ absl::Status PrintBatch(Context& context, const client::BatchOperations& operati
     PrintReceipts(context, result, &results);
   }
   context.Print(table, {{"outcome", OutcomeName(result.outcome)}, {"results", results}}, "results");
+  if (written > 0) {
+    context.NoteApplied("the lines that are done are applied, so do not repeat them");
+  }
   const std::string message =
       fmt::format("{} of {} operations are not done; the first: {}", failed,
                   result.operations.size(), std::string(result.status.message()));

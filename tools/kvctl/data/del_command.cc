@@ -89,7 +89,7 @@ absl::Status RunDeleteMany(Context& context, const DataFlags& flags) {
   const client::Keyspace keyspace = client->keyspace(flags.keyspace);
   Table table({"key", "existed"});
   auto all = Json::array();
-  const absl::Status status = ForEachKey<client::WriteResult>(
+  absl::Status status = ForEachKey<client::WriteResult>(
       context, keys,
       [&](const std::string& key, auto handler) {
         keyspace.DeleteAsync(key, options, std::move(handler));
@@ -106,6 +106,11 @@ absl::Status RunDeleteMany(Context& context, const DataFlags& flags) {
       });
   if (!all.empty()) {
     context.Print(table, {{"results", std::move(all)}}, "results");
+    // These codes would say that no key is deleted.
+    const int code = ReportOf(status).code;
+    if (code == kExitUnreachable || code == kExitNotAuthorised || code == kExitCannotServe) {
+      status = ExitWith(kExitUnknown);
+    }
   }
   return KeepSession(context, flags, options.session, status);
 }
