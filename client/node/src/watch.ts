@@ -35,6 +35,11 @@ export class Watch implements AsyncIterable<WatchEvent> {
   resumeToken: Buffer;
   /** The partitions whose changes are delayed, as of the last message. */
   stalledPartitions: number[] = [];
+  /**
+   * False while changes may be held up: no node serves the watch, or a partition is stalled. Only a watch that is being
+   * read notices that.
+   */
+  isServed = false;
   readonly #newCall: () => Call;
   readonly #request: Fields;
   readonly #signal: AbortSignal | undefined;
@@ -138,6 +143,7 @@ export class Watch implements AsyncIterable<WatchEvent> {
       const end = (why?: Failure): void => {
         if (hasEnded) return;
         hasEnded = true;
+        this.isServed = false;
         clearTimeout(timer);
         this.#stream = undefined;
         stream.cancel();
@@ -173,6 +179,7 @@ export class Watch implements AsyncIterable<WatchEvent> {
     this.#hasStarted = true;
     this.#awaitsReady &&= this.#events.length === 0;
     this.stalledPartitions = response.stalled_partitions;
+    this.isServed = response.stalled_partitions.length === 0;
     if (response.resume_token.length > 0) this.#request.resume_token = Buffer.from(toBuffer(response.resume_token));
     if (this.#events.length === 0) this.resumeToken = this.#request.resume_token as Buffer;
     this.#notify();

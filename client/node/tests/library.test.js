@@ -5,6 +5,7 @@ const { once } = require("node:events");
 const { test } = require("node:test");
 const { setImmediate } = require("node:timers/promises");
 const { BatchError, ConditionFalseError, LockLostError, LockTimeoutError, Session, connect, op } = require("..");
+const { Code, Failure } = require("../dist/failure");
 const { RetryBudget } = require("../dist/retry_budget");
 const { NODE, PATIENCE_MS, testKeys } = require("./fixtures");
 
@@ -126,6 +127,22 @@ testKeys("closing ends watches, of which there is a limit", async (keys, client)
   client.close();
   assert.equal(await closed, null);
   await assert.rejects(orphaned, { reason: "CLOSED" });
+});
+
+testKeys("a watch tells that no node serves it", async (keys, _, context) => {
+  const { mock } = context.mock.method(Object.getPrototypeOf(keys.cluster.current), "watch");
+  const watch = keys.watch();
+  const untilServed = async () => {
+    const deadline = performance.now() + PATIENCE_MS;
+    while ((await watch.next(10)) || !watch.isServed) assert.ok(performance.now() < deadline);
+  };
+  assert.equal(watch.isServed, false);
+  await untilServed();
+  const end = mock.calls.at(-1).arguments[1];
+  end(new Failure(Code.UNAVAILABLE, "down"));
+  assert.equal(watch.isServed, false);
+  await untilServed();
+  watch.close();
 });
 
 testKeys("a closed watch does not move the client back to its node", async (keys) => {

@@ -70,6 +70,10 @@ class Watch(_Wrapper[_watch.Watch]):
     def stalled_partitions(self) -> list[int]:
         return self._inner.stalled_partitions
 
+    @property
+    def is_served(self) -> bool:
+        return self._inner.is_served
+
     def __iter__(self) -> "Watch":
         return self
 

@@ -38,6 +38,7 @@ class _Feed:
         self._has_ended = False
         self._process = os.getpid()
         self.is_closed = False
+        self.is_served = False
         call.cluster.open_watches.add(self)
         call.cluster.runtime.spawn(self._run(len(call.cluster.open_watches)))
 
@@ -96,6 +97,7 @@ class _Feed:
                 self._message = message = stream.read()
                 self._silent_at = self._call.deadline = math.inf  # a watch that has begun never gives up
                 self._call.note_progress()
+                self.is_served = not message.stalled_partitions
                 if message.resume_token:
                     self._request["resume_token"] = message.resume_token
                 self._arrived.set()
@@ -112,6 +114,7 @@ class _Feed:
                 raise Failure(DEADLINE_EXCEEDED, f"node {self._call.node.address}: it has fallen silent") from None
             raise
         finally:
+            self.is_served = False
             stream.cancel()
 
 
@@ -131,6 +134,12 @@ class Watch:
         self.resume_token: bytes = request["resume_token"]
         #: The partitions whose changes are delayed, as of the last message.
         self.stalled_partitions: list[int] = []
+
+    @property
+    def is_served(self) -> bool:
+        """False while changes may be held up: no node serves the watch, or a partition is stalled. Only a watch that
+        is being read notices that."""
+        return self._feed is not None and self._feed.is_served and not self._is_closed
 
     async def start(self) -> None:
         """Waits until a node serves the watch. With from_now, every write that starts later is delivered."""

@@ -231,6 +231,14 @@ class LibraryTest(KeyspaceTest):
         self.assertEqual(next(watch).value, b"first")
         self.assertRaises(quorate.NotDoneError, watch.next, PATIENCE_S)
 
+    def test_a_watch_tells_that_no_node_serves_it(self):
+        watch = self.enterContext(self.keys.watch())
+        wait_until(lambda: watch.next(0.01) is None and watch.is_served)
+        with unittest.mock.patch("quorate._cluster.Node.watch", side_effect=Failure(14, "down", sent=False)):
+            watch._inner._feed._stream.cancel()
+            wait_until(lambda: watch.next(0.01) is None and not watch.is_served)
+        wait_until(lambda: watch.next(0.01) is None and watch.is_served)
+
     def test_a_closed_watch_does_not_move_the_client_back_to_its_node(self):
         watch, cluster = self.keys.watch(), self.client._inner._cluster
         moved_to = cluster.current = cluster.after(cluster.current)
