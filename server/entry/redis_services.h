@@ -3,6 +3,7 @@
 
 #include <functional>
 
+#include "common/executor.h"
 #include "raft/types.h"
 #include "server/entry/services.h"
 #include "server/redis/wakeup_service.h"
@@ -17,6 +18,8 @@ struct RedisServices {
   // Returns the node that is known to lead a partition of a Redis keyspace, or zero.
   std::function<NodeId(GroupId)> leader_of{};
   std::function<bool(NodeId)> is_alive{};
+  // The time that EXAT and the like count from. If it is empty, the port uses its own clock.
+  std::function<WallMicros()> wall_now{};
 };
 
 }  // namespace quorate

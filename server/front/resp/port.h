@@ -65,6 +65,10 @@ class Port {
 
   [[nodiscard]] const PortOptions& options() const { return options_; }
   [[nodiscard]] const Clock& clock() const { return options_.entry->clock(); }
+  // The time of commands, which one node's wrong clock does not change.
+  [[nodiscard]] WallMicros AgreedWallNow() const {
+    return options_.node.wall_now ? options_.node.wall_now() : clock().WallNow();
+  }
   [[nodiscard]] const Metrics& metrics() const { return metrics_; }
   [[nodiscard]] MonotonicTime started() const { return started_; }
   [[nodiscard]] const EntryMethod& execute_method() const { return execute_method_; }

@@ -450,7 +450,7 @@ void Session::RefuseReceived(std::string_view error) {
 }
 
 void Session::CallNatively(const CommandSpec& spec, redis::Arguments arguments) {
-  absl::StatusOr<NativeCommand> command = ToNativeCommand(arguments, port_->clock().WallNow());
+  absl::StatusOr<NativeCommand> command = ToNativeCommand(arguments, port_->AgreedWallNow());
   if (!command.ok()) {
     Reject(std::string(command.status().message()));
     return;

@@ -69,7 +69,7 @@ std::string RunSessionCommand(const redis::CommandSpec& spec, redis::Arguments a
   }
   std::string out;
   if (spec.run != nullptr) {  // scripts can call it too
-    const redis::Environment environment{.wall_us = port->clock().WallNow()};
+    const redis::Environment environment{.wall_us = port->AgreedWallNow()};
     redis::ReplyWriter reply(&out, client->resp3);
     spec.run({.environment = environment, .arguments = arguments, .reply = reply});
     return out;

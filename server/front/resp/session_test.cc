@@ -379,6 +379,18 @@ TEST_F(SessionTest, NativeRaftWriteIsRetriedUnderOneId) {
   EXPECT_NE(puts[1].header().request_id().sequence(), puts[2].header().request_id().sequence());
 }
 
+TEST_F(SessionTest, NativeExpiryTimeCountsFromTheAgreedClock) {
+  service.put = [this](const auto&, const auto& request, auto reply) {
+    puts.push_back(request);
+    reply(kv::v1::PutResponse());
+  };
+  agreed_ahead_us = 4'000'000'000'000'000 - time.WallNow();
+  EXPECT_EQ(Words("auth raft x\nset a 1 exat 4000000060\n"), "+OK +OK");
+  ASSERT_EQ(puts.size(), 1U);
+  EXPECT_GT(puts[0].ttl_ms(), 59'000U);
+  EXPECT_LE(puts[0].ttl_ms(), 60'000U);
+}
+
 TEST_F(SessionTest, NativeWriteStaysUnknownIfItsRetriesAreRefused) {
   LoseFirstPut(no_leader);
   EXPECT_EQ(Words("auth raft x\nset a 1\n"), "+OK -UNKNOWN");

@@ -97,6 +97,7 @@ struct TestSession {
     return absl::OkStatus();
   };
   int answered_max = 1024;
+  WallMicros agreed_ahead_us = 0;  // how far the node's clock is behind those of the others
   std::shared_ptr<const ClusterView> view;
   FakeKeyValue service;
   FakeWakeups wakeups;
@@ -107,7 +108,8 @@ struct TestSession {
   Port port{{.service = &service,
              .entry = &entry,
              .view = [this] { return view; },
-             .node = {.wakeups = &wakeups},
+             .node = {.wakeups = &wakeups,
+                      .wall_now = [this] { return time.WallNow() + agreed_ahead_us; }},
              .buffer_bytes_max = kBufferBytes}};
   std::unique_ptr<Session> session = Connect();
 };
