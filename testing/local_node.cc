@@ -7,6 +7,7 @@
 
 #include "client/src/wait.h"
 #include "common/event_loop.h"
+#include "common/local_accounts.h"
 #include "common/mutex.h"
 #include "common/status_macros.h"
 #include "fmt/format.h"
@@ -51,7 +52,7 @@ struct RunningNode {
   RunningNode& operator=(const RunningNode&) = delete;
 
   absl::Status Start(const std::string& data_dir, const std::string& endpoint,
-                     const FaultSwitch* faults);
+                     const FaultSwitch* faults, const LocalAccounts* accounts);
   // Makes it the first node of a cluster, unless it belongs to one.
   absl::Status InitCluster();
 
@@ -66,7 +67,7 @@ struct RunningNode {
 };
 
 absl::Status RunningNode::Start(const std::string& data_dir, const std::string& endpoint,
-                                const FaultSwitch* faults) {
+                                const FaultSwitch* faults, const LocalAccounts* accounts) {
   NodeOptions options;
   options.data_dir = data_dir;
   options.client_address = endpoint;
@@ -80,8 +81,10 @@ absl::Status RunningNode::Start(const std::string& data_dir, const std::string& 
   RETURN_IF_ERROR(node->Start());
   key_value = std::make_unique<FaultyKeyValueService>(node->key_value_service(), faults,
                                                       seams.clock, &holder);
-  ASSIGN_OR_RETURN(server, GrpcServer::Start({.listen = endpoint, .watches = node->watch_service()},
-                                             &entry, key_value.get(), node->admin_service()));
+  ASSIGN_OR_RETURN(server,
+                   GrpcServer::Start(
+                       {.listen = endpoint, .accounts = accounts, .watches = node->watch_service()},
+                       &entry, key_value.get(), node->admin_service()));
   return absl::OkStatus();
 }
 
@@ -126,13 +129,14 @@ struct LocalNode::Parts {
   std::string data_dir;
   std::string endpoint;
   FaultSwitch faults;
+  std::unique_ptr<LocalAccounts> accounts;  // null if it serves all
   std::unique_ptr<RunningNode> running;
   std::unique_ptr<client::Client> client;
 };
 
 absl::Status LocalNode::Parts::StartNode() {
   running = std::make_unique<RunningNode>(memory.get());
-  absl::Status status = running->Start(data_dir, endpoint, &faults);
+  absl::Status status = running->Start(data_dir, endpoint, &faults, accounts.get());
   if (!status.ok()) {
     running.reset();
   }
@@ -188,6 +192,15 @@ absl::StatusOr<std::unique_ptr<LocalNode>> LocalNode::Start(const LocalNodeOptio
   if (options.data_dir.empty()) {
     parts->memory.reset(rocksdb::NewMemEnv(rocksdb::Env::Default()));
     parts->data_dir = kInMemoryDataDir;
+  }
+  if (!options.insecure) {
+    auto accounts = LocalAccounts::Open({});
+    if (!accounts.ok()) {
+      return absl::UnavailableError(
+          "the kernel does not tell which account a connection comes from: allow AF_NETLINK "
+          "sockets, or serve every account with LocalNodeOptions::insecure");
+    }
+    parts->accounts = *std::move(accounts);
   }
   RETURN_IF_ERROR(parts->StartOnFreePort());
   ASSIGN_OR_RETURN(parts->client, client::Client::Connect({.endpoints = {parts->endpoint}}));

@@ -2,6 +2,7 @@
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
+#include <unistd.h>
 
 #include <chrono>
 #include <coroutine>
@@ -372,6 +373,22 @@ TEST(LocalNodeTest, NoThreadOfOursOutlivesIt) {
                                        << ": the threads have other names now; mend the test";
     node.reset();
     EXPECT_TRUE(OurThreadsHaveEnded()) << ::testing::PrintToString(OurThreads());
+  }
+}
+
+TEST(LocalNodeAccountsTest, ServesAnotherAccountOnlyIfInsecure) {
+  constexpr uid_t kOtherAccount = 54'321;
+  for (const bool insecure : {false, true}) {
+    const auto node = LocalNode::Start({.insecure = insecure}).value();
+    if (geteuid() != 0 || seteuid(kOtherAccount) != 0) {
+      GTEST_SKIP() << "only root can act as another account";
+    }
+    // The client connects at its first call.
+    const client::ClusterStateResult state =
+        node->client().GetClusterState({.timeout = seconds(60)});
+    ASSERT_EQ(seteuid(0), 0);
+    EXPECT_EQ(state.ok(), insecure) << state.status;
+    EXPECT_EQ(std::string(state.status.message()).contains("its own account"), !insecure);
   }
 }
 

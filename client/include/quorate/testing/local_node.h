@@ -29,6 +29,9 @@ struct LocalNodeOptions {
   // afterwards, and serves one node at a time. If empty, files live in memory until the destructor
   // runs.
   std::string data_dir{};
+  // Serves every account of the machine, as `kvd --insecure` does. Otherwise it serves only the
+  // process's own and root, and Start fails in a sandbox that does not tell the owners of sockets.
+  bool insecure = false;
 };
 
 // Faults to inject into every client's reads and writes. Admin calls are not affected.
