@@ -239,6 +239,7 @@ class EverydayTest(ClusterTest):
             shell.type(" exit\n")
             self.assertEqual(shell.process.wait(PATIENCE_S), DONE)
         self.assertEqual(self.nodes.export("t")["ä"], "ö")
+        self.assertEqual(os.stat(os.path.join(self.nodes.folder, "kvctl/history")).st_mode & 0o777, 0o600)
 
 
 if __name__ == "__main__":
