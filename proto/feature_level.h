@@ -42,6 +42,8 @@ inline constexpr uint32_t kOverdueHiddenFrom = 16;
 inline constexpr uint32_t kStopsCountFrom = 26;
 // From this level, leases are off and quorum keyspaces are atomic by default, also with ttls.
 inline constexpr uint32_t kSafeDefaultsFrom = 26;
+// From this level, a write with a request id carries a digest (request_digest.h).
+inline constexpr uint32_t kRequestDigestsFrom = 26;
 
 }  // namespace quorate
 

@@ -62,6 +62,31 @@ TEST_F(LocalNodeTransactionTest, TheStepsOfAFunctionAreRetriedUnderItsId) {
   EXPECT_EQ(*client_->keyspace("left").Get("sold"), "1");
 }
 
+TEST_F(LocalNodeTransactionTest, AnotherTransactionUnderAUsedIdIsRefusedAndLeavesNoLock) {
+  using Kind = client::BatchOperation::Kind;
+  std::vector<client::TransactionStep> steps = {
+      {.keyspace = "left", .operation = {.kind = Kind::kIncrement, .key = "sold", .delta = 1}},
+      {.keyspace = "right", .operation = {.kind = Kind::kPut, .key = "k", .value = "first"}}};
+  const auto first = client_->Transact(steps, {});
+  ASSERT_TRUE(first.ok()) << first.status;
+  steps[1].operation.value = "second";
+  const auto second = client_->Transact(steps, {.request_id = first.request_id});
+  EXPECT_EQ(second.status.code(), absl::StatusCode::kInvalidArgument) << second.status;
+  EXPECT_EQ(client_->keyspace("right").Get("k").value, "first");
+  EXPECT_EQ(client_->keyspace("left").Get("sold").value, "1");
+}
+
+TEST_F(LocalNodeTransactionTest, AnotherPutUnderTheIdOfABatchStepIsRefused) {
+  auto left = client_->keyspace("left");
+  const client::BatchResult first = left.Batch(client::BatchOperations().Put("k", "first"));
+  ASSERT_TRUE(first.operations.at(0).ok()) << first;
+  const auto id = first.operations.at(0).request_id;
+  const client::WriteResult second = left.Put("k", "second", {.request_id = id});
+  EXPECT_EQ(second.status.code(), absl::StatusCode::kInvalidArgument) << second.status;
+  EXPECT_TRUE(left.Put("k", "first", {.request_id = id}).ok()) << "a retry is served";
+  EXPECT_EQ(left.Get("k").value, "first");
+}
+
 TEST_F(LocalNodeTransactionTest, AHandlerLearnsWhichStepFailed) {
   using Kind = client::BatchOperation::Kind;
   const std::vector<client::TransactionStep> steps = {

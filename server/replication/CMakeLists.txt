@@ -34,6 +34,7 @@ quorate_library(quorate_replication
     applying/replica_state.cc
     applying/replica_state_copy.cc
     applying/request.cc
+    applying/request_digest.cc
     applying/rewrites.cc
     applying/deduplication_table.cc
     applying/sibling_set.cc
@@ -99,6 +100,7 @@ quorate_test(replication_test ONE_THREAD
     applying/key_writes_test.cc
     applying/owner_records_test.cc
     applying/deduplication_table_test.cc
+    applying/request_digest_test.cc
     applying/request_test.cc
     applying/sibling_set_test.cc
     snapshots/snapshot_exchange_test.cc

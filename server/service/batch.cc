@@ -7,6 +7,7 @@
 
 #include "common/step_pump.h"
 #include "server/replication/applying/request.h"
+#include "server/replication/applying/request_digest.h"
 #include "server/service/batch_result.h"
 
 namespace quorate {
@@ -72,6 +73,7 @@ void RunAtomicBatch(const ServiceContext* context, BatchPlan plan, Callback<Batc
     *command.mutable_batch()->add_steps() =
         StepOf(std::move(*plan.request.mutable_operations(i)), i, plan.keyspace->policy());
   }
+  SetRequestDigests(plan.view->feature_level(), &command);
   context->Write(
       *plan.keyspace, group, std::move(command), plan.options,
       [gets = std::move(gets), view = plan.view,
@@ -231,6 +233,7 @@ void BatchRun::Write(Share& share, const std::vector<int>& stage) {
                    plan_.keyspace->policy());
     step->set_sequence(sequence);
   }
+  SetRequestDigests(plan_.view->feature_level(), &command);
   context_->Write(*plan_.keyspace, share.group, std::move(command), plan_.options,
                   [self = shared_from_this(), &share, &stage](absl::StatusOr<WriteAnswer> answer) {
                     if (answer.ok()) {

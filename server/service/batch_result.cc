@@ -104,6 +104,9 @@ BatchResult StepResult(AppliedResult step, bool is_get, const WriteAnswer& answe
   if (step.expired_step()) {
     return RefusedResult(RequestIdExpired());
   }
+  if (step.reused_step()) {
+    return RefusedResult(RequestIdReused());
+  }
   if (step.answer_too_large()) {
     return RefusedResult(AnswerTooLarge());
   }

@@ -11,6 +11,7 @@
 #include "server/cluster/state/keyspace_policy.h"
 #include "server/cluster/state/replica_specs.h"
 #include "server/entry/admission.h"
+#include "server/replication/applying/request_digest.h"
 #include "server/service/batch_result.h"
 #include "server/service/key_operation.h"
 #include "server/service/known_fields.h"
@@ -276,6 +277,7 @@ void NodeKeyValueService::Handle(const CallContext& call, const Request& request
     *command.mutable_request_id() = request.header().request_id();
   }
   BuildCommand(&request, keyspace.policy(), FieldFor<Request>(&command));
+  SetRequestDigests(admitted->view->feature_level(), &command);
   Write(*admitted, std::move(command), std::move(reply));
 }
 

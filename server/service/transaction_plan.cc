@@ -9,8 +9,11 @@
 #include "common/status_macros.h"
 #include "fmt/format.h"
 #include "proto/error_detail.h"
+#include "proto/feature_level.h"
 #include "proto/key_value_methods.h"
 #include "server/cluster/state/keyspace_policy.h"
+#include "server/replication/applying/request.h"
+#include "server/replication/applying/request_digest.h"
 #include "server/service/batch_plan.h"
 #include "server/service/batch_result.h"
 #include "server/service/key_operation.h"
@@ -105,6 +108,11 @@ absl::StatusOr<TransactionPlan> PlanTransaction(const ClusterView& view,
   if (plan.writes && request.header().has_request_id()) {
     plan.request_id = request.header().request_id();
   }
+  if (plan.request_id && view.feature_level() >= kRequestDigestsFrom) {
+    for (const TransactionPlan::Part& part : plan.parts) {
+      plan.request_digest = AddToDigest(plan.request_digest, part.batch);
+    }
+  }
   return plan;
 }
 
@@ -115,7 +123,7 @@ absl::StatusOr<std::vector<kv::v1::BatchResult>> TransactionResults(const std::v
   }
   auto& steps = *answer.result.mutable_steps();
   if (static_cast<size_t>(steps.size()) != gets.size()) {
-    return InvalidField("header.request_id", "was used for another request");
+    return RequestIdReused();
   }
   std::vector<kv::v1::BatchResult> results;
   for (internal::v1::AppliedResult& step : steps) {

@@ -29,6 +29,7 @@ struct TransactionPlan {
   bool writes = false;
   bool writes_other_keyspace = false;             // than the primary's
   std::optional<kv::v1::RequestId> request_id{};  // unset unless it writes
+  uint32_t request_digest = 0;                    // of all parts; see request_digest.h
 };
 
 // Checks all limits, and that each keyspace exists and is replicated by Raft.

@@ -327,6 +327,7 @@ Coroutine<WriteAnswer> TransactionCoordinator::Commit(Attempt* attempt) {
     *command.mutable_request_id() = *call.plan.request_id;
   }
   TransactionCommand& commit = *command.mutable_transaction();
+  command.set_request_digest(call.plan.request_digest);
   commit.set_began_us(call.began_us);
   *commit.mutable_elsewhere() = std::move(attempt->elsewhere);
   if (attempt->refused) {

@@ -8,6 +8,7 @@
 
 #include "common/status_macros.h"
 #include "server/replication/applying/command_keys.h"
+#include "server/replication/applying/request_digest.h"
 #include "server/replication/expiry_time.h"
 
 namespace quorate {
@@ -132,6 +133,10 @@ absl::StatusOr<BatchWrites::StepResults> BatchWrites::ApplySteps(
     AppliedResult* const result = applied.result.add_steps();
     if (named) {
       auto found = deduplication.Find(command.request_id(), step.sequence());
+      if (AreOfDifferentWrites(found.digest, step.request_digest())) {
+        result->set_reused_step(true);
+        continue;
+      }
       if (found.verdict == DeduplicationTable::Verdict::kRepeat) {
         *result = std::move(found.first_answer);
         result->set_repeated_step(true);
@@ -152,6 +157,10 @@ absl::StatusOr<BatchWrites::StepResults> BatchWrites::ApplySteps(
     applied.last_stamp = NextStamp(applied.last_stamp, command.stamp());
     *result = ApplyStep(step, applied.last_stamp);
     if (named) {
+      if (step.request_digest() != 0) {
+        applied.row.mutable_digests()->Resize(applied.row.step_sequences_size(), 0);
+        applied.row.add_digests(step.request_digest());
+      }
       applied.row.add_step_sequences(step.sequence());
       *applied.row.mutable_result()->add_steps() = *result;
     }

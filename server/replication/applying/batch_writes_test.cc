@@ -65,6 +65,30 @@ TEST_F(BatchWritesTest, OnlyStepsThatWereNotAnsweredBeforeAreApplied) {
   EXPECT_EQ(both->row.step_sequences(0), 2u);
 }
 
+TEST_F(BatchWritesTest, AStepUnderTheIdOfAnotherWriteIsRefusedAlone) {
+  command_.mutable_request_id()->set_client_id("sixteen bytes id");
+  for (int i = 0; i < 3; ++i) {
+    AddIncrement();
+    BatchStep* const step = command_.mutable_batch()->mutable_steps(i);
+    step->set_sequence(static_cast<uint64_t>(i) + 1);
+    step->set_request_digest(static_cast<uint32_t>(i));  // the first has none
+  }
+  auto first = BatchWrites(data_.data()).ApplySteps(command_, memory_, 0);
+  ASSERT_TRUE(first.ok());
+  first->row.set_index(1);
+  memory_.Remember(first->row);
+  data_.Commit();
+  for (BatchStep& step : *command_.mutable_batch()->mutable_steps()) {
+    step.set_request_digest(2);
+  }
+  const auto again = BatchWrites(data_.data()).ApplySteps(command_, memory_, first->last_stamp);
+  ASSERT_TRUE(again.ok());
+  EXPECT_TRUE(again->result.steps(0).repeated_step());
+  EXPECT_TRUE(again->result.steps(1).reused_step());
+  EXPECT_TRUE(again->result.steps(2).repeated_step());
+  EXPECT_EQ(again->row.step_sequences_size(), 0);
+}
+
 TEST_F(BatchWritesTest, AnAtomicBatchDoesAllOrNothing) {
   command_.mutable_batch()->set_atomic(true);
   AddPut("7");

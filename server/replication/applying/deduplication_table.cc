@@ -57,19 +57,21 @@ AppliedResult DeduplicationTable::AnswerOf(const Row& row) {
 
 void DeduplicationTable::Insert(const RequestRow& row, uint64_t record) {
   if (row.step_sequences().empty()) {
-    InsertOne(row, record, row.request_id().sequence(), row.result());
+    InsertOne(row, record, 0, row.result());
     return;
   }
   const int steps = std::min(row.step_sequences_size(), row.result().steps_size());
   for (int i = 0; i < steps; ++i) {
-    InsertOne(row, record, row.step_sequences(i), row.result().steps(i));
+    InsertOne(row, record, i, row.result().steps(i));
   }
 }
 
-void DeduplicationTable::InsertOne(const RequestRow& from, uint64_t record, uint64_t sequence,
+void DeduplicationTable::InsertOne(const RequestRow& from, uint64_t record, int step,
                                    const AppliedResult& answer) {
   Row row;
-  row.key = KeyOf(from.request_id(), sequence);
+  row.key = KeyOf(from.request_id(), from.step_sequences().empty() ? from.request_id().sequence()
+                                                                   : from.step_sequences(step));
+  row.digest = step < from.digests_size() ? from.digests(step) : 0;
   row.cluster_time_us = from.request_id().cluster_time_us();
   row.applied_at_age_us = from.applied_at_age_us();
   row.index = from.index();
@@ -111,8 +113,8 @@ DeduplicationTable::Lookup DeduplicationTable::Find(const kv::v1::RequestId& id,
                                                     uint64_t sequence) const {
   const auto found = number_of_.find(KeyOf(id, sequence));
   if (found != number_of_.end()) {
-    return {.verdict = Verdict::kRepeat,
-            .first_answer = AnswerOf(rows_[found->second - first_number_])};
+    const Row& row = rows_[found->second - first_number_];
+    return {.verdict = Verdict::kRepeat, .first_answer = AnswerOf(row), .digest = row.digest};
   }
   const bool expired = evicted_.Contains(id.cluster_time_us()) ||
                        ahead_.MayHaveEvicted(id.client_id(), id.cluster_time_us());
@@ -128,6 +130,9 @@ internal::v1::CarriedRequests DeduplicationTable::Newest(size_t bytes_max, uint6
     whole.mutable_request_id()->set_sequence(row->key.sequence);
     whole.mutable_request_id()->set_cluster_time_us(row->cluster_time_us);
     *whole.mutable_result() = AnswerOf(*row);
+    if (row->digest != 0) {
+      whole.add_digests(row->digest);
+    }
     if (bytes += whole.ByteSizeLong(); bytes > bytes_max) {
       break;
     }

@@ -45,6 +45,7 @@ class DeduplicationTable {
   struct Lookup {
     Verdict verdict = Verdict::kNew;
     internal::v1::AppliedResult first_answer;  // kRepeat only
+    uint32_t digest = 0;                       // likewise; see request_digest.h
   };
 
   DeduplicationTable(const Bounds& bounds, EvictedTimes forgotten);
@@ -132,12 +133,13 @@ class DeduplicationTable {
     uint64_t record = 0;
     std::array<char, 16> version{};  // or a short AppliedResult.response
     uint8_t response_bytes = 0;
-    bool has_version = false;
-    bool condition_false = false;
-    bool existed = false;
-    bool has_number = false;
-    bool not_a_number = false;
-    bool number_overflow = false;
+    bool has_version : 1 = false;
+    bool condition_false : 1 = false;
+    bool existed : 1 = false;
+    bool has_number : 1 = false;
+    bool not_a_number : 1 = false;
+    bool number_overflow : 1 = false;
+    uint32_t digest = 0;
     int64_t number = 0;
     // The full answer, if the fields above cannot represent it.
     std::unique_ptr<internal::v1::AppliedResult> whole;
@@ -146,7 +148,8 @@ class DeduplicationTable {
   [[nodiscard]] static Key KeyOf(const kv::v1::RequestId& id, uint64_t sequence);
   [[nodiscard]] static internal::v1::AppliedResult AnswerOf(const Row& row);
   void Insert(const internal::v1::RequestRow& row, uint64_t record);
-  void InsertOne(const internal::v1::RequestRow& row, uint64_t record, uint64_t sequence,
+  // `step` is 0 if the row has no steps.
+  void InsertOne(const internal::v1::RequestRow& row, uint64_t record, int step,
                  const internal::v1::AppliedResult& answer);
   [[nodiscard]] bool IsOverfull() const {
     return rows_.size() > bounds_.rows_max || bytes_ > bounds_.bytes_max;

@@ -15,6 +15,7 @@
 #include "server/replication/applying/expiry_index.h"
 #include "server/replication/applying/key_writes.h"
 #include "server/replication/applying/request.h"
+#include "server/replication/applying/request_digest.h"
 #include "server/replication/applying/transaction_writes.h"
 #include "server/replication/expiry_time.h"
 #include "server/storage/byte_codec.h"
@@ -83,6 +84,9 @@ internal::v1::RequestRow RowOf(const Command& command, const AppliedResult& resu
   internal::v1::RequestRow row;
   *row.mutable_request_id() = command.request_id();
   *row.mutable_result() = result;
+  if (command.request_digest() != 0) {
+    row.add_digests(command.request_digest());
+  }
   if (command.has_sibling_write()) {
     row.mutable_result()->clear_value();  // a retry gets the siblings as they are then
   }
@@ -100,7 +104,7 @@ std::shared_ptr<const internal::v1::ChangeRow> MessagesOf(
   return row;
 }
 
-// Returns the answer to a retry or to a possibly evicted id, or nullopt if the command is new.
+// Returns the answer to a known or possibly evicted id, or nullopt if the command is new.
 std::optional<absl::StatusOr<WriteAnswer>> DeduplicatedAnswer(
     const DeduplicationTable& deduplication, const Command& command) {
   if (!DeduplicationTable::IsValid(command.request_id())) {
@@ -111,6 +115,9 @@ std::optional<absl::StatusOr<WriteAnswer>> DeduplicatedAnswer(
     case DeduplicationTable::Verdict::kNew:
       return std::nullopt;
     case DeduplicationTable::Verdict::kRepeat:
+      if (AreOfDifferentWrites(found.digest, command.request_digest())) {
+        return RequestIdReused();
+      }
       return WriteAnswer{.result = std::move(found.first_answer), .repeated = true};
     case DeduplicationTable::Verdict::kExpired:
       if (command.sibling_write().first_asked()) {

@@ -104,6 +104,10 @@ absl::Status RequestIdExpired() {
                    "applied is not known; read the key");
 }
 
+absl::Status RequestIdReused() {
+  return InvalidField("header.request_id", "was used for another request");
+}
+
 bool OpenRequest::Claim() {
   if (claimed_.exchange(true, std::memory_order_acq_rel)) {
     return false;
@@ -212,6 +216,7 @@ void WriteRequest::AddStep(WriteRequest& from) {
   from.step_ = command_.batch().steps_size();
   internal::v1::BatchStep* const step = command_.mutable_batch()->add_steps();
   step->set_sequence(from.command_.request_id().sequence());
+  step->set_request_digest(from.command_.request_digest());
   step->set_allocated_put(put);
 }
 
@@ -225,6 +230,9 @@ absl::StatusOr<WriteAnswer> WriteRequest::PartOf(absl::StatusOr<WriteAnswer>& of
   WriteAnswer answer{.result = std::move(*of_entry->result.mutable_steps(*step_))};
   if (answer.result.expired_step()) {
     return RequestIdExpired();
+  }
+  if (answer.result.reused_step()) {
+    return RequestIdReused();
   }
   answer.repeated = answer.result.repeated_step();
   return answer;

@@ -54,6 +54,8 @@ inline constexpr uint32_t kQueueFullDelayMs = 20;
 
 // The answer to a write whose request id may have left the deduplication table.
 [[nodiscard]] absl::Status RequestIdExpired();
+// The answer to a write whose request id belongs to another write.
+[[nodiscard]] absl::Status RequestIdReused();
 
 // A request that awaits its answer. Several loops may race to answer it, as when the apply loop has
 // the result just as the worker sees the deadline pass. The first to claim it wins.
