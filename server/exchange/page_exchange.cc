@@ -5,6 +5,7 @@
 #include <iterator>
 #include <memory>
 #include <optional>
+#include <string>
 #include <utility>
 
 #include "proto/error_detail.h"
@@ -29,6 +30,9 @@ ReadPageResponse AnswerOf(absl::StatusOr<PageAnswer> page) {
       response.set_leader_node(detail->leader().node_id());
     }
     response.set_damaged(IsOutOfService(page.status()));
+    response.set_reason(absl::IsDataLoss(page.status()) ? kv::v1::REASON_CORRUPT
+                                                        : ReasonOf(page.status()));
+    response.set_message(std::string(page.status().message()));
     return response;
   }
   response.set_served(true);
@@ -116,7 +120,12 @@ void PageExchange::Serve(const ReadPageRequest& request, Reply reply) {
   // Undoes the increment below, even if the request is refused.
   const std::shared_ptr<void> served(serving_.get(),
                                      [serving = serving_](void*) { serving->fetch_sub(1); });
-  if (serving_->fetch_add(1) >= kServingMax || !IsPlacedHere(request)) {
+  if (serving_->fetch_add(1) >= kServingMax) {
+    reply(AnswerOf(MakeError(kv::v1::REASON_QUEUE_FULL, kv::v1::OUTCOME_NOT_DONE,
+                             "it is reading too many pages")));
+    return;
+  }
+  if (!IsPlacedHere(request)) {
     reply(ReadPageResponse());
     return;
   }

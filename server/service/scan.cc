@@ -39,13 +39,27 @@ uint64_t ShareEntries(const ScanPlan& plan) {
                   static_cast<uint64_t>(std::max(2.0, std::ceil(mean + 3 * std::sqrt(mean)))));
 }
 
+// Returns whether a replica that refuses for this reason has a fault other than not being the
+// leader.
+bool IsFaultOfReplica(kv::v1::Reason reason) {
+  return reason == kv::v1::REASON_QUEUE_FULL || reason == kv::v1::REASON_CORRUPT ||
+         reason == kv::v1::REASON_STORE_POISONED || reason == kv::v1::REASON_TOO_STALE;
+}
+
+absl::Status WhyNotServed(const ReadPageResponse& response) {
+  return IsFaultOfReplica(response.reason())
+             ? MakeError(response.reason(), kv::v1::OUTCOME_NOT_DONE, response.message())
+             : MakeError(kv::v1::REASON_NOT_LEADER, kv::v1::OUTCOME_NOT_DONE,
+                         "it does not lead the partition");
+}
+
 // An unavailable partition gives the same reason as for a get. Anything else is a timeout.
 kv::v1::Reason ReasonOfLastRefusal(const absl::Status& why) {
   const kv::v1::Reason reason = DetailOf(why).value_or(kv::v1::ErrorDetail()).reason();
   if (reason == kv::v1::REASON_NO_LEADER || reason == kv::v1::REASON_NOT_LEADER) {
     return kv::v1::REASON_NO_LEADER;
   }
-  return reason == kv::v1::REASON_TOO_FEW_OWNERS || reason == kv::v1::REASON_TOO_STALE
+  return reason == kv::v1::REASON_TOO_FEW_OWNERS || IsFaultOfReplica(reason)
              ? reason
              : kv::v1::REASON_DEADLINE;
 }
@@ -268,9 +282,7 @@ void ScanOperation::FetchFromNode(const Share& share, ReadPageRequest request,
         if (!response.ok()) {
           self->Retry(share, NodeId(), response.status());
         } else if (!response->served()) {
-          self->Retry(share, NodeId(response->leader_node()),
-                      MakeError(kv::v1::REASON_NOT_LEADER, kv::v1::OUTCOME_NOT_DONE,
-                                "it does not lead the partition"));
+          self->Retry(share, NodeId(response->leader_node()), WhyNotServed(*response));
         } else {
           self->OnPage(share, PageAnswerOf(*std::move(response)));
         }

@@ -248,6 +248,32 @@ TEST_F(ScanTest, SharesOfAScanThatFailedAreGivenUp) {
   EXPECT_TRUE(given_up->load());
 }
 
+TEST_F(ScanTest, AScanEndsWithTheReasonOfAnotherNodesRefusal) {
+  const std::map<kv::v1::Reason, kv::v1::Reason> endings = {
+      {kv::v1::REASON_CORRUPT, kv::v1::REASON_CORRUPT},
+      {kv::v1::REASON_QUEUE_FULL, kv::v1::REASON_QUEUE_FULL},
+      {kv::v1::REASON_NOT_LEADER, kv::v1::REASON_NO_LEADER},
+      {kv::v1::REASON_UNSPECIFIED, kv::v1::REASON_NO_LEADER}};
+  const auto view = std::make_shared<const ClusterView>(State(), NodeId(1));
+  for (const auto& [refusal, ending] : endings) {
+    internal::v1::ReadPageResponse response;
+    response.set_reason(refusal);
+    context_.ask_page = [response](
+                            NodeId /*node*/, const internal::v1::ReadPageRequest& /*request*/,
+                            MonotonicTime /*until*/, Answerers::Done done) { done(response); };
+    ScanPlan plan;
+    plan.view = view;
+    plan.partitions.push_back(&view->keyspace("k")->partitions(1));
+    plan.deadline = clock_.Now() + std::chrono::seconds(1);
+    absl::Status status;
+    ScanOperation::Run(
+        &context_, std::move(plan),
+        [&status](const absl::StatusOr<PageAnswer>& page) { status = page.status(); });
+    clock_.RunFor(std::chrono::seconds(2));
+    EXPECT_EQ(ReasonOf(status), ending) << status;
+  }
+}
+
 // Oracle: an answer before any time has passed, since the coordinator knows it without asking.
 TEST_F(ScanTest, TooFewOwnersOfAQuorumKeyspaceAreToldAtOnce) {
   fakes::FakeQuorumContext quorum(&clock_, &loop_);
