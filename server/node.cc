@@ -76,15 +76,28 @@ absl::Status Node::Start() {
     parts.tasks->Start();
   });
   if (options_.reclaimer != nullptr) {
-    parts.reclaimer =
-        std::make_unique<SpaceReclaimer>(SpaceReclaimer::Parts{.clock = runtime_.clock,
-                                                               .loop = options_.reclaimer,
-                                                               .data = parts.data.get(),
-                                                               .log = parts.log.get(),
-                                                               .space = parts.space.get()});
+    StartReclaiming();
   }
   parts.started = true;
   return absl::OkStatus();
+}
+
+void Node::StartReclaiming() {
+  Parts& parts = *parts_;
+  parts.reclaimer =
+      std::make_unique<SpaceReclaimer>(SpaceReclaimer::Parts{.clock = runtime_.clock,
+                                                             .loop = options_.reclaimer,
+                                                             .data = parts.data.get(),
+                                                             .log = parts.log.get(),
+                                                             .space = parts.space.get()});
+  if (options_.erases_files) {
+    parts.eraser = std::make_unique<FileEraser>(FileEraser::Parts{.clock = runtime_.clock,
+                                                                  .loop = options_.reclaimer,
+                                                                  .view = &parts.view,
+                                                                  .data = parts.data.get(),
+                                                                  .log = parts.log.get(),
+                                                                  .space = parts.space.get()});
+  }
 }
 
 void Node::Compose() {
@@ -505,6 +518,9 @@ void Node::Stop() {
     return;
   }
   parts.stopped = true;
+  if (parts.eraser) {
+    parts.eraser->Stop();
+  }
   if (parts.reclaimer) {
     parts.reclaimer->Stop();
   }

@@ -105,6 +105,8 @@ struct NodeOptions {
   // A dedicated loop for the SpaceReclaimer, to be stopped with the runtime's loops. If null, disk
   // space is reclaimed only as a side effect of further writes.
   Executor* reclaimer = nullptr;
+  // Whether that loop also makes purged keyspaces leave the files (FileEraser).
+  bool erases_files = false;
   // The program's version and options, as reported by GetNodeStatus.
   std::string version;
   std::vector<kv::v1::NodeSetting> settings{};
@@ -181,6 +183,7 @@ class Node {
   void ComposeServices();
   void ComposeContext();
   void ComposeMetrics();
+  void StartReclaiming();
 
   const Runtime runtime_;
   const NodeOptions options_;

@@ -24,6 +24,7 @@
 #include "server/jobs/copy/keyspace_copies.h"
 #include "server/maintenance/consistency_checker.h"
 #include "server/maintenance/deduplication_trimmer.h"
+#include "server/maintenance/file_eraser.h"
 #include "server/maintenance/owner_stream.h"
 #include "server/maintenance/policy_changer.h"
 #include "server/maintenance/tombstone_purger.h"
@@ -89,6 +90,7 @@ struct NodeParts {
   std::unique_ptr<PeerRoutes> routes;
   std::unique_ptr<PeerMessenger> messenger;
   PublishedView view;
+  std::unique_ptr<FileEraser> eraser;  // null without NodeOptions::erases_files
   ViewListeners view_listeners;
   std::unique_ptr<Guard> guard;
   std::unique_ptr<AdmissionWindow> window;

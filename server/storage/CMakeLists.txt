@@ -3,7 +3,7 @@ quorate_library(quorate_storage
           log_record.cc log_sizes.cc log_store.cc log_writer.cc lost_writes_mark.cc manifest_mark.cc
           node_records.cc replica_snapshot.cc rocks.cc rocks_metrics.cc staged_snapshot.cc state_row.cc
           data_store_gets.cc disk_space.cc data_store_sizes.cc memtable.cc memtable_index.cc space_reclaimer.cc
-          deleted_ranges.cc
+          deleted_ranges.cc removed_records.cc
   DEPENDS quorate_raft quorate_runtime quorate_proto_internal absl::btree absl::flat_hash_map
           absl::any_invocable absl::function_ref absl::inlined_vector absl::span
           absl::statusor RocksDB::rocksdb-shared PkgConfig::XXHASH fmt::fmt)

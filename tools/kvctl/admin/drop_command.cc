@@ -77,6 +77,13 @@ absl::Status RunKeyspacePurge(Context& context, client::Client* client, const Dr
                                              !found          ? "no (nothing hidden has this name)"
                                              : flags.dry_run ? "no (dry run)"
                                                              : "yes"}});
+  if (found && !flags.dry_run) {
+    context.Remark(
+        "Each running node begins within a minute to rewrite the files that hold its data, and "
+        "logs file_eraser/erased when it is done. Open transactions (see `kvctl tasks`), a full "
+        "disk, a running backup or an earlier purge can delay that. Backups keep the data, and "
+        "docs/operating/limits.md lists the traces that stay longer.");
+  }
   return absl::OkStatus();
 }
 

@@ -1,0 +1,98 @@
+#include "server/maintenance/file_eraser.h"
+
+#include <algorithm>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "common/status_macros.h"
+#include "server/replication/permanent_replica.h"
+#include "server/runtime/log.h"
+#include "server/storage/data_store.h"
+#include "server/storage/log_store.h"
+#include "server/storage/removed_records.h"
+
+namespace quorate {
+namespace {
+
+constexpr std::string_view kErasedRecordName = "erased";
+constexpr int kRestPerErasure = 9;
+
+void DropPlacedReplicas(const internal::v1::ClusterState& state, std::set<ReplicaId>* replicas) {
+  const auto drop = [replicas](const auto& placed) {
+    for (const kv::v1::ReplicaRef& replica : placed) {
+      replicas->erase(ReplicaId(replica.incarnation()));
+    }
+  };
+  drop(state.meta_replicas());
+  drop(state.meta_coming());
+  for (const kv::v1::Keyspace& keyspace : state.keyspaces()) {
+    for (const kv::v1::PartitionPlacement& partition : keyspace.partitions()) {
+      drop(partition.replicas());
+      drop(partition.coming());
+      drop(partition.read_replicas());
+    }
+  }
+  std::erase_if(*replicas, [](ReplicaId each) { return each.IsZero() || IsPermanent(each); });
+}
+
+}  // namespace
+
+FileEraser::FileEraser(const Parts& parts) : parts_(parts) {
+  poller_.StartAt(parts_.loop, parts_.clock->Now() + kPollInterval, [this] { return Poll(); });
+}
+
+PeriodicTask::NextRun FileEraser::Poll() {
+  const MonotonicTime begun = parts_.clock->Now();
+  if (const absl::Status status = Advance(); !status.ok()) {
+    LogInfo("file_eraser/waits", {{"reason", std::string(status.message())}});
+  }
+  const MonotonicTime now = parts_.clock->Now();
+  return now + std::max<Duration>(kPollInterval, kRestPerErasure * (now - begun));
+}
+
+absl::StatusOr<std::optional<FileEraser::Debt>> FileEraser::FindDebt() const {
+  const auto view = parts_.view->Get();
+  if (view == nullptr) {
+    return std::nullopt;
+  }
+  // Ids begin at 1, and are never given twice.
+  const auto first_if_none = static_cast<uint64_t>(view->state().keyspaces_size()) + 1;
+  Debt debt{.keyspaces = std::max(view->state().next_keyspace_id(), first_if_none) - first_if_none};
+  ASSIGN_OR_RETURN(const auto clean, parts_.log->GetNodeRecord(kErasedRecordName));
+  if (clean.value_or("0") == std::to_string(debt.keyspaces)) {
+    return std::nullopt;
+  }
+  ASSIGN_OR_RETURN(const std::vector<LogGroupInfo> logs, parts_.log->ListGroups());
+  ASSIGN_OR_RETURN(const std::vector<ReplicaId> stored, parts_.data->ListReplicas());
+  debt.strays.insert(stored.begin(), stored.end());
+  for (const LogGroupInfo& log : logs) {
+    debt.strays.insert(log.replica);
+  }
+  DropPlacedReplicas(view->state(), &debt.strays);
+  return debt;
+}
+
+absl::Status FileEraser::Advance() {
+  if (!noted_) {
+    ASSIGN_OR_RETURN(std::optional<Debt> debt, FindDebt());
+    if (debt != paid_) {
+      noted_ = std::move(debt);
+      mark_ = MarkRemovals(*parts_.data);
+    }
+    return absl::OkStatus();
+  }
+  RETURN_IF_ERROR(EraseRemovedRecords(mark_, parts_.data, *parts_.log, parts_.space));
+  if (noted_->strays.empty()) {
+    RETURN_IF_ERROR(
+        parts_.log->PutNodeRecord(kErasedRecordName, std::to_string(noted_->keyspaces)));
+    LogInfo("file_eraser/erased", {{"keyspaces", noted_->keyspaces}});
+  } else {
+    LogInfo("file_eraser/waits", {{"reason", "replicas were still being removed"}});
+  }
+  paid_ = std::exchange(noted_, std::nullopt);
+  return absl::OkStatus();
+}
+
+}  // namespace quorate

@@ -1,0 +1,76 @@
+#ifndef SERVER_MAINTENANCE_FILE_ERASER_H_
+#define SERVER_MAINTENANCE_FILE_ERASER_H_
+
+#include <chrono>
+#include <cstdint>
+#include <optional>
+#include <set>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "common/periodic_task.h"
+#include "raft/types.h"
+#include "server/cluster/state/cluster_view.h"
+#include "server/runtime/runtime.h"
+
+namespace quorate {
+
+class DataStore;
+class DiskSpace;
+class LogStore;
+
+// Makes the data of erased keyspaces leave this node's files (docs/operating/limits.md).
+//
+// The cluster state tells how many keyspaces were ever erased, and a node record for how many of
+// them the files are clean. While the two differ, an erasure is owed. So neither a crash nor an
+// absence loses one, and moves alone cause none. An erasure covers every replica that was ever
+// removed here, since the node does not remember whose they were. It works a tenth of the time at
+// most.
+//
+// Owned by the node. It must outlive its loop, which it blocks during an erasure.
+class FileEraser {
+ public:
+  // An erasure begins within four of these: two for a round, and a second round if the replicas
+  // were still being removed. `kvctl keyspace purge` and the manual state that time.
+  static constexpr Duration kPollInterval = std::chrono::seconds(15);
+
+  // All of these must outlive the eraser.
+  struct Parts {
+    const Clock* clock;
+    Executor* loop;
+    const PublishedView* view;
+    DataStore* data;
+    LogStore* log;
+    DiskSpace* space;
+  };
+
+  explicit FileEraser(const Parts& parts);
+
+  // Starts no more erasures. DiskSpace::Stop cancels the running one. Any thread.
+  void Stop() { poller_.Stop(); }
+
+ private:
+  struct Debt {
+    uint64_t keyspaces = 0;  // that the cluster has ever erased
+    // Replicas that are stored here but no longer placed. They may be of those keyspaces.
+    std::set<ReplicaId> strays{};
+
+    friend bool operator==(const Debt&, const Debt&) = default;
+  };
+
+  PeriodicTask::NextRun Poll();
+  // Returns nothing if no erasure is owed.
+  [[nodiscard]] absl::StatusOr<std::optional<Debt>> FindDebt() const;
+  // Notes a debt, or erases what an earlier poll has noted. The pause lets short reads end.
+  absl::Status Advance();
+
+  const Parts parts_;
+  std::optional<Debt> noted_;
+  uint64_t mark_ = 0;         // follows the removals that `noted_` has seen
+  std::optional<Debt> paid_;  // by the last erasure; repeating it would gain nothing
+  PeriodicTask poller_;
+};
+
+}  // namespace quorate
+
+#endif  // SERVER_MAINTENANCE_FILE_ERASER_H_

@@ -1,0 +1,26 @@
+// Rids the stores' files of the records of destroyed replicas and logs. Destroying only hides them.
+#ifndef SERVER_STORAGE_REMOVED_RECORDS_H_
+#define SERVER_STORAGE_REMOVED_RECORDS_H_
+
+#include <cstdint>
+
+#include "absl/status/status.h"
+
+namespace quorate {
+
+class DataStore;
+class DiskSpace;
+class LogStore;
+
+// Returns a mark that follows all removals from the data store so far.
+[[nodiscard]] uint64_t MarkRemovals(const DataStore& data);
+
+// Rewrites the data files that hold records of replicas destroyed before `mark`, and the whole log
+// store, whose write-ahead and blob files mix all groups. Blocks on the disk. After any error it
+// may be called again. It fails before doing anything while a snapshot from before `mark` is open.
+absl::Status EraseRemovedRecords(uint64_t mark, DataStore* data, const LogStore& log,
+                                 DiskSpace* space);
+
+}  // namespace quorate
+
+#endif  // SERVER_STORAGE_REMOVED_RECORDS_H_
