@@ -553,7 +553,8 @@ RedisServices Node::redis_services() {
           .messages = parts_->messages.get(),
           .leader_of =
               std::bind_front(&RedisLeaderGossip::LeaderOf, &parts_->membership->redis_leaders()),
-          .is_alive = std::bind_front(&Liveness::SeemsAlive, parts_->liveness.get())};
+          .is_alive = std::bind_front(&Liveness::SeemsAlive, parts_->liveness.get()),
+          .wall_now = std::bind_front(&Liveness::AgreedWallNow, parts_->liveness.get())};
 }
 
 WatchService* Node::watch_service() { return parts_->guarded_watch.get(); }
