@@ -83,6 +83,10 @@ uint64_t MarkRemovals(const DataStore& data) { return data.rocks()->GetLatestSeq
 absl::Status EraseRemovedRecords(uint64_t mark, DataStore* data, const LogStore& log,
                                  DiskSpace* space) {
   RETURN_IF_ERROR(log.Health());
+  // The flushes could fill the disk, and the reclaimer needs the loop to make room.
+  if (space->state().level != DiskLevel::kHasRoom) {
+    return absl::ResourceExhaustedError("the disk is short of space");
+  }
   const uint64_t oldest =
       ReadRocksProperty(data->rocks(), rocksdb::DB::Properties::kOldestSnapshotSequence);
   if (oldest != 0 && oldest < mark) {

@@ -150,7 +150,7 @@ class AccessChanger {
            .message = fmt::format(
                "the change is committed, but not yet enforced everywhere: {}; `kvctl user "
                "list` shows which nodes lag{}",
-               behind, is_busy ? "" : ", and --accept-unreached makes this a warning")});
+               behind, is_busy ? "" : ". Next time, --accept-unreached makes this a warning")});
     }
     if (!behind.empty()) {
       context_.Notify("unreached", behind);
