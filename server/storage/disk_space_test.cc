@@ -16,6 +16,7 @@
 #include "server/storage/first_levels.h"
 #include "server/storage/key_format.h"
 #include "server/storage/log_store.h"
+#include "server/storage/removed_records.h"
 #include "server/storage/replica_snapshot.h"
 #include "server/storage/space_reclaimer.h"
 #include "server/storage/staged_snapshot.h"
@@ -114,6 +115,16 @@ TEST_F(DiskSpaceTest, WritesLeaveTheRoomOfARunningCompaction) {
   ASSERT_TRUE(data_->rocks()->CompactRange({}, nullptr, nullptr).ok());
   EXPECT_EQ(meanwhile, std::vector(2, Fit::kLater));
   EXPECT_EQ(try_writes(), std::vector(2, Fit::kYes));
+}
+
+TEST_F(DiskSpaceTest, AnErasureWaitsWhileTheDiskIsShortOfSpace) {
+  const auto erase = [this] {
+    return EraseRemovedRecords(MarkRemovals(*data_), data_.get(), *log_, &space_);
+  };
+  SetFreeUnits(12);
+  EXPECT_TRUE(absl::IsResourceExhausted(erase()));
+  SetFreeUnits(kDiskUnitsInCapacity);
+  EXPECT_EQ(erase(), absl::OkStatus());
 }
 
 TEST_F(DiskSpaceTest, ACompactionThatRunsOutOfRoomLeavesNoOutputBehind) {
