@@ -29,8 +29,8 @@ RATIOS = (
       for name in ("quorate", "spread", "spread-pipeline")),
     # With --modes.
     *((f"{operation} {mode} ÷ raft", (mode, operation), ("quorate", operation))
-      for mode in ("passed", "any", "one", "quorum", "atomic") for operation in ("get", "put")
-      if (mode, operation) not in (("any", "put"), ("passed", "get"))),
+      for mode in ("passed", "lease", "any", "one", "quorum", "atomic") for operation in ("get", "put")
+      if (mode, operation) not in (("lease", "put"), ("any", "put"), ("passed", "get"))),
     # With --expiry.
     *((f"put {name} ÷ no-ttl", (name, "put"), ("no-ttl", "put")) for name in ("ttl-1h", "ttl-1s")),
     # With --changes.

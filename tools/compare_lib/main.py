@@ -267,7 +267,7 @@ class Comparison:
         if self._options.modes:
             # A follower serves a get itself, so only its puts are passed on.
             return [("quorate", ("get", "put")), ("passed", ("put",)),
-                    *((mode, ("get",) if mode == "any" else ("get", "put")) for mode in servers.MODES)]
+                    *((mode, ("get",) if mode in ("lease", "any") else ("get", "put")) for mode in servers.MODES)]
         found: list[Series] = []
         if self.before:
             names = ("pipeline",) if self.expiring else ("quorate", "pipeline", "spread")

@@ -97,6 +97,7 @@ class Servers:
 
 # Keyspaces that give other promises than `quorate`, by what a keyspace is made with.
 MODES = {
+    "lease": ("--lease", "on"),
     "any": ("--read", "any"),
     "one": ("--replication", "quorum", "--read", "one", "--write", "one"),
     "quorum": ("--replication", "quorum", "--no-atomic"),
