@@ -88,7 +88,10 @@ TEST_F(LocalNodeExpiryTest, ATouchKeepsValueAndVersionAndEveryReadTellsTheTimeLe
   EXPECT_EQ(HoursOf(atomic.operations.at(0).ttl), 2) << atomic;
   EXPECT_EQ(HoursOf(leases.Get("k").ttl), 3);
   EXPECT_TRUE(leases.TouchFuture("k", {.ttl = kNeverExpires}).get().ok());
-  EXPECT_TRUE(leases.Touch("k", {.request_id = touched.request_id, .ttl = hours(2)}).ok());
+  const WriteResult repeated = leases.Touch("k", {.condition = Condition::IfVersion(put.version),
+                                                  .request_id = touched.request_id,
+                                                  .ttl = hours(2)});
+  EXPECT_TRUE(repeated.ok()) << repeated;
   EXPECT_EQ(HoursOf(leases.Get("k").ttl), -1) << "a repeat does nothing";
 }
 
