@@ -437,7 +437,7 @@ std::optional<ReplicaView> ReplicaHostImpl::TryUnconfirmedView(GroupId group) {
   if (standing == nullptr) {
     return std::nullopt;
   }
-  auto view = ViewAfter({.group = group, .replica = standing->replica});
+  auto view = ViewAfter({.version = {}, .value = {}, .group = group, .replica = standing->replica});
   return view.ok() ? std::optional(*std::move(view)) : std::nullopt;
 }
 
