@@ -397,7 +397,7 @@ class ReleasedTest(ClusterTest):
 
     def test_an_older_cluster_restores_ttls_only_frozen(self):
         self.start_old_cluster(1)
-        self.users[OLD].create_keyspace("logins", "--partitions", "1", "--replicas", "1")
+        self.users[OLD].create_keyspace("logins", "--partitions", "1")
         self.kvctl(OLD, "put", "logins", "anna", "value", "--ttl", "1h")
         store = self.path("backups")
         self.kvctl(OLD, "backup", "create", store)
