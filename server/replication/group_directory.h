@@ -64,6 +64,8 @@ struct GroupSlot {
   std::atomic<MonotonicTime> time_zero{};
   // At least ReplicaMeta.expired_through_us. The apply loop writes it.
   std::atomic<uint64_t> expired_through_us{0};
+  // StopCounter::misses_stop: the group time may be behind by any amount.
+  std::atomic<bool> misses_stop{false};
   // A filter of the keys with intents (TransactionTable::FilterBit). The apply loop sets a bit
   // before it answers the prepare, and clears it only when the resolved write is in the store.
   std::atomic<uint64_t> intent_filter{0};

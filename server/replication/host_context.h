@@ -70,6 +70,15 @@ struct HostContext {
     const Duration age = Now() - slot.time_zero.load(std::memory_order_relaxed);
     return static_cast<uint64_t>(std::max(age, Duration::zero()) / std::chrono::microseconds(1));
   }
+  // Returns the last due time of the records that a linearizable read must refuse, because their
+  // removal should have been logged long ago. Call it before reading the data.
+  [[nodiscard]] uint64_t OverdueThrough(const GroupSlot& slot) const {
+    constexpr uint64_t kLateMaxUs = 2'000'000;
+    if (IsGroupOfOwner(slot.group)) {
+      return 0;
+    }
+    return slot.misses_stop ? UINT64_MAX : std::max(GroupTimeOf(slot), kLateMaxUs) - kLateMaxUs;
+  }
 
   // Has the replica rebuilt if a read's error shows damage. Thread-safe.
   void NoteUnreadable(GroupId group, ReplicaId replica, const absl::Status& why) {

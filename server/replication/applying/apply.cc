@@ -521,6 +521,7 @@ void Applier::ServePage(const ApplyWork& work, std::shared_ptr<ReadRequest> read
     // The data must be of the same moment as the locks. A page would hide an overdue record even
     // though a shared lock keeps it alive.
     page.data = keys->Snapshot();
+    page.overdue_through_us = context_->OverdueThrough(*context_->directory.Find(replica.group()));
     const uint64_t hidden_through_us = replica.meta().expired_through_us();
     page.ends_before = replica.transactions().FirstLockIn(query, [&](std::string_view key) {
       const auto stored = context_->data->GetFromMemory(replica.replica(), key);

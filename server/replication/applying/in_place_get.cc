@@ -1,5 +1,6 @@
 #include "server/replication/applying/in_place_get.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "server/replication/applying/request.h"
@@ -13,6 +14,7 @@ namespace {
 // The caller must then check that the replica was not removed meanwhile.
 std::optional<ReadAnswer> ReadInPlace(const HostContext& context, const GroupSlot& slot,
                                       ReplicaId replica, std::string_view key) {
+  const uint64_t overdue_through_us = context.OverdueThrough(slot);
   auto [position, read] = ReadWithPosition(slot.applied, [&]() -> std::optional<ReadAnswer> {
     // After the position, so that the filter covers it. Before the value: a resolve in between
     // would leave no trace of the intent.
@@ -25,7 +27,8 @@ std::optional<ReadAnswer> ReadInPlace(const HostContext& context, const GroupSlo
     return stored.ok() ? std::optional(ReadAnswerOf(*std::move(stored), {})) : std::nullopt;
   });
   // Only the apply loop knows whether an overdue record is hidden yet.
-  if (!read || HasExpired(read->expiry_us, slot.expired_through_us)) {
+  if (!read ||
+      HasExpired(read->expiry_us, std::max(overdue_through_us, slot.expired_through_us.load()))) {
     return std::nullopt;
   }
   read->applied_index = position.index;

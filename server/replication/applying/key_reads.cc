@@ -23,6 +23,9 @@ class KeyRead {
         position_(replica.Position()),
         last_version_(replica.LastVersion()),
         expired_through_us_(replica.meta().expired_through_us()),
+        overdue_through_us_(request->applied_from ? 0
+                                                  : context->OverdueThrough(
+                                                        *context->directory.Find(replica.group()))),
         is_cache_(replica.is_cache()) {}
 
   // Notes which keys are locked. Returns the intent that a linearizable read must wait for: its
@@ -63,6 +66,9 @@ class KeyRead {
       }
       room = Add(key, *std::move(stored));
     }
+    if (request_->ended()) {
+      return true;
+    }
     if (request_->get() != nullptr) {
       request_->Answer(std::move(answers_.front()));
     } else {
@@ -88,7 +94,7 @@ class KeyRead {
   }
 
  private:
-  // Returns false, and adds nothing, if the answer is full.
+  // Returns false, and adds nothing, if the answer is full or the request had to be refused.
   bool Add(const std::string& key, std::optional<StoredValue> stored) {
     if (!key.empty() && !request_->sampled()) {
       context_->metrics.CountRead(request_->served_by);
@@ -96,6 +102,10 @@ class KeyRead {
     const bool is_locked = !locked_.empty() && locked_[answers_.size()];
     if (stored && HasExpired(stored->expiry_us, expired_through_us_) && !is_locked) {
       stored.reset();
+    }
+    if (stored && HasExpired(stored->expiry_us, overdue_through_us_)) {
+      request_->Refuse(ExpiryNotLogged());
+      return false;
     }
     ReadAnswer answer = ReadAnswerOf(std::move(stored), request_->served_by);
     bytes_ += answer.value.size();
@@ -123,6 +133,7 @@ class KeyRead {
   LogPosition position_;
   Version last_version_;
   uint64_t expired_through_us_;
+  uint64_t overdue_through_us_;
   bool is_cache_;
   std::vector<bool> locked_;  // for each key; empty if the replica has no locks
   bool has_intent_ = false;

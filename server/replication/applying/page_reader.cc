@@ -241,13 +241,17 @@ std::optional<PageReader::Work> PageReader::Read(Work work) {
     }
     page->more = true;
   }
-  if (page.ok()) {
+  if (!page.ok()) {
+    RefuseUnreadable(*context_, work.replica, page.status(), work.read.get());
+  } else if (std::ranges::any_of(page->entries, [&work](const DataPage::Entry& each) {
+               return HasExpired(each.stored.expiry_us, work.overdue_through_us);
+             })) {
+    work.read->Refuse(ExpiryNotLogged());
+  } else {
     context_->metrics.pages.Add();
     PageAnswer answer = AnswerOfPage(*context_, *std::move(page), work.group, work.position);
     answer.stamp = work.stamp;
     work.read->Answer(std::move(answer));
-  } else {
-    RefuseUnreadable(*context_, work.replica, page.status(), work.read.get());
   }
   FinishLate(work.group, work.replica, std::move(work.read), *work.worker);
   return std::nullopt;

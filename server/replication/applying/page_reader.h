@@ -44,6 +44,7 @@ class PageReader {
     MonotonicTime since{};  // filled in by Add
     // The page stops short of this lock, and waits for it if it would be empty.
     std::optional<KeyLock> ends_before{};
+    uint64_t overdue_through_us = 0;  // see HostContext::OverdueThrough
     // Set in the first turn: the snapshot unless given, the range left to read, and the time limit.
     bool opened = false;
     std::shared_ptr<const DataSnapshot> data{};

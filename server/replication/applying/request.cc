@@ -62,6 +62,14 @@ Refusal ClosedForCutover() {
       .message = "the keyspace is switching to new partitions; `kvctl tasks` shows if it is stuck"};
 }
 
+Refusal ExpiryNotLogged() {
+  return {.reason = kv::v1::REASON_NO_LEADER,
+          .message =
+              "a key may have expired, but the partition's leader cannot log that; "
+              "`kvctl health` says why",
+          .retry_delay_ms = 50};
+}
+
 Refusal NoRoomToApply() {
   return {.reason = kv::v1::REASON_NO_LEADER,
           .message = "this replica cannot apply its log, because its disk is full"};

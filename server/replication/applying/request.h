@@ -40,6 +40,8 @@ struct Refusal {
 [[nodiscard]] Refusal NotLeader(NodeId leader_node);
 // Returns the refusal of a replica that is fenced or unopened. All clients retry its reason.
 [[nodiscard]] Refusal ClosedForCutover();
+// For a read that meets a record whose expiry is not logged in time (HostContext::OverdueThrough).
+[[nodiscard]] Refusal ExpiryNotLogged();
 // Returns the refusal of a read that would wait until its replica has room to apply its log. All
 // clients retry its reason, and another replica may serve them.
 [[nodiscard]] Refusal NoRoomToApply();

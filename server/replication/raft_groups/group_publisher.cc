@@ -71,8 +71,11 @@ void GroupPublisher::PublishLease(const ReplicaSpec& spec,
   }
 }
 
-void GroupPublisher::PublishStanding(const ReplicaSpec& spec, const raft::RaftNode& node,
-                                     Fitness fitness) {
+void GroupPublisher::PublishForReads(const ReplicaSpec& spec, const raft::RaftNode& node,
+                                     Fitness fitness, MonotonicTime now) {
+  slot_->misses_stop.store(fitness.misses_stop, std::memory_order_release);  // before reads begin
+  const bool serves = fitness.is_in_service && !fitness.holds_reads;
+  PublishLease(spec, serves ? node.CurrentLease(now) : std::nullopt);
   if (!fitness.is_in_service) {
     slot_->standing = standing_ = nullptr;
     return;

@@ -29,13 +29,16 @@ class GroupPublisher {
   void PublishLeader(NodeId node, raft::Term term);
   // Withdraws the lease if `lease` is unset.
   void PublishLease(const ReplicaSpec& spec, const std::optional<raft::Lease>& lease);
-  // What the Standing depends on, besides the spec and the Raft core.
+  // What reads depend on, besides the spec and the Raft core.
   struct Fitness {
     bool is_in_service = false;
     bool holds_reads = false;
+    bool misses_stop = false;
     bool is_impaired = false;  // its node is slow, or its disk is exhausted
   };
-  void PublishStanding(const ReplicaSpec& spec, const raft::RaftNode& node, Fitness fitness);
+  // Publishes the lease and the Standing.
+  void PublishForReads(const ReplicaSpec& spec, const raft::RaftNode& node, Fitness fitness,
+                       MonotonicTime now);
   void PublishQuarantined();
 
   // The stats that do not come from the Raft core.

@@ -14,13 +14,13 @@ void Group::PublishStats(const raft::RaftStatus& raft) {
 }
 
 void Group::PublishForReads(MonotonicTime now) {
-  const bool serves = fault_.empty() && !stops_.lags();
-  publisher_.PublishLease(spec_, serves ? node_.CurrentLease(now) : std::nullopt);
   const Impairment own = ImpairmentOf(*impaired_, self_node_);
-  publisher_.PublishStanding(spec_, node_,
+  publisher_.PublishForReads(spec_, node_,
                              {.is_in_service = fault_.empty(),
                               .holds_reads = stops_.lags(),
-                              .is_impaired = own.slow || own.disk.level == DiskLevel::kExhausted});
+                              .misses_stop = stops_.misses_stop(),
+                              .is_impaired = own.slow || own.disk.level == DiskLevel::kExhausted},
+                             now);
 }
 
 void Group::PublishQuiet(MonotonicTime now) {

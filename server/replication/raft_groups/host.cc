@@ -121,7 +121,9 @@ class ReplicaHostImpl final : public ReplicaHost {
   }
   std::optional<ReplicaView> TryLeaseView(GroupId group) override;
   std::optional<ReplicaView> TryUnconfirmedView(GroupId group) override;
-  absl::StatusOr<ReplicaView> ViewAfter(const ReadAnswer& read) override;
+  absl::StatusOr<ReplicaView> ViewAfter(const ReadAnswer& read) override {
+    return ViewInService(read.group, read.replica);
+  }
   void PostRead(GroupId group, bool slow, Task read) override;
   absl::Status ReportUnreadable(GroupId group, ReplicaId replica,
                                 const absl::Status& why) override {
@@ -192,6 +194,7 @@ class ReplicaHostImpl final : public ReplicaHost {
   [[nodiscard]] std::shared_ptr<const Standing> LeadersStanding(GroupId group) const;
   void EnqueueWhenCacheHasRoom(std::shared_ptr<WriteRequest> request);
   [[nodiscard]] ReplicaView ViewOf(const GroupSlot& slot, ReplicaId replica) const;
+  [[nodiscard]] absl::StatusOr<ReplicaView> ViewInService(GroupId group, ReplicaId replica) const;
   void Wake(const std::vector<QuietGroup>& groups, Worker::WakeCall call);
 
   const std::shared_ptr<HostContext> context_;
@@ -421,7 +424,9 @@ std::optional<ReplicaView> ReplicaHostImpl::TryLeaseView(GroupId group) {
   return ReadUnderLease(
              slot->lease, [this] { return context_->Now(); },
              [&](const LeaseView& lease) {
-               return slot->closed ? std::nullopt : std::optional(ViewOf(*slot, lease.replica));
+               return slot->closed || slot->misses_stop
+                          ? std::nullopt
+                          : std::optional(ViewOf(*slot, lease.replica));
              })
       .value_or(std::nullopt);
 }
@@ -437,18 +442,18 @@ std::optional<ReplicaView> ReplicaHostImpl::TryUnconfirmedView(GroupId group) {
   if (standing == nullptr) {
     return std::nullopt;
   }
-  auto view = ViewAfter({.version = {}, .value = {}, .group = group, .replica = standing->replica});
+  auto view = ViewInService(group, standing->replica);
   return view.ok() ? std::optional(*std::move(view)) : std::nullopt;
 }
 
-absl::StatusOr<ReplicaView> ReplicaHostImpl::ViewAfter(const ReadAnswer& read) {
-  const GroupSlot& slot = *context_->directory.Find(read.group);
-  if (slot.closed) {
-    return ErrorOf(ClosedForCutover(), kv::v1::OUTCOME_NOT_DONE);
+absl::StatusOr<ReplicaView> ReplicaHostImpl::ViewInService(GroupId group, ReplicaId replica) const {
+  const GroupSlot& slot = *context_->directory.Find(group);
+  if (slot.closed || slot.misses_stop) {
+    return ErrorOf(slot.closed ? ClosedForCutover() : ExpiryNotLogged(), kv::v1::OUTCOME_NOT_DONE);
   }
-  ReplicaView view = ViewOf(slot, read.replica);
+  ReplicaView view = ViewOf(slot, replica);
   // A replica leaves service before its data is deleted.
-  if (const auto standing = slot.standing.load(); !standing || standing->replica != read.replica) {
+  if (const auto standing = slot.standing.load(); !standing || standing->replica != replica) {
     return MakeError(kv::v1::REASON_WRONG_NODE, kv::v1::OUTCOME_NOT_DONE,
                      "the replica here has left service");
   }

@@ -49,6 +49,8 @@ class StopCounter {
 
   // Returns whether this leader may have records that expired in a stop, so that reads must wait.
   [[nodiscard]] bool lags() const { return lags_ && !has_waited_; }
+  // Returns whether they have waited in vain. Only records without a ttl may then be served.
+  [[nodiscard]] bool misses_stop() const { return lags_ && has_waited_; }
   // Returns whether it must propose an ExpireCommand to hide them. Another command might meet a
   // lock.
   [[nodiscard]] bool WantsCommand() const { return lags_ && applied_at_ && !expire_; }

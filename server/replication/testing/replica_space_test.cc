@@ -1,11 +1,13 @@
 // What a leader takes, and keeps in its log, while disks are short of space.
 #include <algorithm>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "gtest/gtest.h"
 #include "proto/error_detail.h"
 #include "raft/raft_node.h"
+#include "server/replication/applying/request.h"
 #include "server/replication/testing/test_cluster.h"
 #include "server/storage/disk_space.h"
 #include "server/storage/fake_volume.h"
@@ -78,6 +80,78 @@ class ReplicaSpaceTest : public ::testing::Test {
   std::unique_ptr<DataStore> data_ =
       DataStore::Open({.path = folder_.Sub("data"), .space = &space_}).value();
 };
+
+// The followers run out of room, so node 1 still leads, but commits no command.
+class UnloggedExpiryTest : public ReplicaSpaceTest {
+ protected:
+  UnloggedExpiryTest() {
+    for (const auto& [key, ttl_ms] : {std::pair("due", 20'000), {"later", 900'000}, {"stays", 0}}) {
+      internal::v1::Command put;
+      put.mutable_put()->set_key(key);
+      put.mutable_put()->set_ttl_ms(ttl_ms);
+      EXPECT_TRUE(Write(put).ok());
+    }
+  }
+  ~UnloggedExpiryTest() override { StopAll(); }
+
+  void StopAll() {
+    for (uint64_t id = 1; id <= cluster_.size(); ++id) {
+      cluster_.node(id).Stop();
+    }
+  }
+  void RestartWithoutRoom(Duration stop) {
+    StopAll();
+    SetFreeUnits(0);
+    cluster_.scheduler.RunFor(stop);
+    for (uint64_t id = 1; id <= cluster_.size(); ++id) {
+      TestNode& node = cluster_.node(id);
+      node.space = id == 1 ? nullptr : &space_;
+      node.wall_clock_of = [this](NodeId) {
+        return WallBounds{cluster_.scheduler.WallNow(), cluster_.scheduler.WallNow()};
+      };
+      node.Start();
+    }
+    ASSERT_EQ(cluster_.AwaitLeader(), 1u);
+  }
+  absl::StatusOr<ReadAnswer> Get(const std::string& key) {
+    return cluster_.Await(cluster_.Get(1, key));
+  }
+  absl::Status ReadPageFrom(const std::string& begin) {
+    return cluster_.Await(cluster_.ReadPage(1, {.begin = begin, .limit = 9, .bytes_max = 999}))
+        .status();
+  }
+};
+
+TEST_F(UnloggedExpiryTest, OnlyReadsOfOverdueRecordsFail) {
+  for (uint64_t id = 2; id <= cluster_.size(); ++id) {
+    cluster_.node(id).Stop();
+    cluster_.node(id).space = &space_;
+    cluster_.node(id).Start();
+    cluster_.scheduler.RunFor(seconds(1));
+  }
+  SetFreeUnits(0);
+  EXPECT_TRUE(Get("due").value().found);
+  cluster_.scheduler.RunFor(seconds(20));
+  EXPECT_EQ(Get("due").status().message(), ExpiryNotLogged().message);
+  EXPECT_EQ(ReadPageFrom("").message(), ExpiryNotLogged().message);
+  EXPECT_FALSE(cluster_.node(1).host->TryLeaseGet(GroupId(TestCluster::kGroup), "due"));
+  EXPECT_TRUE(Get("later").value().found);
+  EXPECT_TRUE(ReadPageFrom("later").ok());
+  SetFreeUnits(FakeVolume().free_units);
+  cluster_.scheduler.RunFor(seconds(10));
+  EXPECT_FALSE(Get("due").value().found);
+}
+
+TEST_F(UnloggedExpiryTest, AfterAStopOnlyRecordsWithoutATtlAreServed) {
+  RestartWithoutRoom(seconds(60));
+  EXPECT_TRUE(Get("stays").value().found);
+  EXPECT_EQ(Get("due").status().message(), ExpiryNotLogged().message);
+  EXPECT_FALSE(cluster_.node(1).host->TryUnconfirmedView(GroupId(TestCluster::kGroup)));
+  SetFreeUnits(FakeVolume().free_units);
+  cluster_.scheduler.RunFor(seconds(10));
+  EXPECT_FALSE(Get("due").value().found);
+  EXPECT_TRUE(Get("later").value().found);
+}
 
 TEST_F(ReplicaSpaceTest, PopsHaveOneRateWhicheverDisksAreShortOfSpace) {
   const auto taken_of_twenty = [this](uint64_t own_units, DiskLevel others) {

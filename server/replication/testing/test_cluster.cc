@@ -99,7 +99,8 @@ void TestNode::Start() {
                               .writer = writer.get(),
                               .transport = this,
                               .cluster = &cluster,
-                              .space = space});
+                              .space = space,
+                              .wall_clock_of = wall_clock_of});
   host->Listen({this});
   watch = std::make_unique<QuiescenceMonitor>(host.get(), std::chrono::seconds(3));
   ++boot;

@@ -139,6 +139,8 @@ class TestNode final : public ReplicaTransport, public ReplicaListener {
   uint64_t power_losses = 0;
   // ReplicaHost::Parts::space of the next Start.
   DiskSpace* space = nullptr;
+  // ReplicaHost::Parts::wall_clock_of of the next Start.
+  std::function<std::optional<WallBounds>(NodeId)> wall_clock_of;
   // Runtime::readers of the next Start.
   size_t readers = 0;
   size_t data_cache_bytes = StoreOptions().cache_bytes;
