@@ -136,7 +136,8 @@ void OnAppendResponse(RaftCore& core, const Message& message) {
     core.MaybeCommit();
     core.MaybeFinishTransfer();
   } else if (!response.rejected_index.IsZero() &&
-             progress->IsCurrentRejection(response.rejected_index)) {
+             progress->IsCurrentRejection(response.rejected_index, response.round)) {
+    progress->StartOverIn(core.rounds().newest());
     if (progress->state() == Progress::State::kProbe &&
         response.rejected_index <= core.log().compacted_index()) {
       core.WantSnapshot(message.from, progress);

@@ -61,14 +61,14 @@ void Progress::Accepted(LogIndex match) {
   }
 }
 
-bool Progress::IsCurrentRejection(LogIndex rejected) const {
+bool Progress::IsCurrentRejection(LogIndex rejected, uint64_t round) const {
   if (state_ == State::kSnapshot) {
     return false;
   }
   if (state_ == State::kProbe) {
     return rejected.Next() == next_;
   }
-  return rejected > match_;
+  return rejected > match_ && round >= started_over_in_;
 }
 
 void Progress::Rejected(LogIndex next) {

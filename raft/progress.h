@@ -64,8 +64,10 @@ class Progress {
   void Heard(uint64_t round, MonotonicTime now);
   // Records an accepted append. A late response never lowers match() or next().
   void Accepted(LogIndex match);
-  // Returns false if the rejection is a late response to an earlier append.
-  [[nodiscard]] bool IsCurrentRejection(LogIndex rejected) const;
+  // Returns false if the rejection is a late response to an earlier append, sent in `round`.
+  [[nodiscard]] bool IsCurrentRejection(LogIndex rejected, uint64_t round) const;
+  // Makes rejections of the appends that were sent before `round` count as late.
+  void StartOverIn(uint64_t round) { started_over_in_ = round; }
   // Starts probing at `next`, or just after match() if that is higher.
   void Rejected(LogIndex next);
   // The newest round in which the follower quiesced, or zero if it has woken since.
@@ -101,6 +103,7 @@ class Progress {
   LogIndex commit_sent_;
   uint64_t confirmed_round_ = 0;
   uint64_t quiet_round_ = 0;
+  uint64_t started_over_in_ = 0;
   MonotonicTime last_heard_;
   uint64_t life_ = 0;
   LogIndex cure_index_;  // zero: not returning
