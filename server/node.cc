@@ -74,6 +74,8 @@ absl::Status Node::Start() {
     parts.backups->Start(runtime_.workers[0], runtime_.clock);
     parts.copies->Start(runtime_.workers[0], runtime_.clock);
     parts.tasks->Start();
+    parts.readiness->Start(runtime_.workers[0],
+                           std::bind_front(&ReadIndexExchange::Ask, parts.read_indexes.get()));
   });
   if (options_.reclaimer != nullptr) {
     StartReclaiming();

@@ -1,14 +1,17 @@
 #include "server/cluster/readiness.h"
 
 #include <algorithm>
+#include <functional>
 #include <map>
 #include <utility>
 #include <vector>
 
 #include "fmt/format.h"
+#include "proto/keyspace_kind.h"
 #include "proto/keyspace_settings.h"
 #include "server/cluster/meta_client.h"
 #include "server/cluster/peers/peer_routes.h"
+#include "server/cluster/state/keyspace_policy.h"
 #include "server/cluster/state/replica_specs.h"
 #include "server/cluster/state/state_lookup.h"
 
@@ -38,7 +41,104 @@ bool IsCutFromItsRegion(const ClusterView* view, const PeerRoutes* routes) {
   });
 }
 
+// Returns the Raft groups in which the node votes, except those of hidden keyspaces.
+std::vector<GroupId> GroupsWithVote(const ClusterView& view) {
+  std::vector<GroupId> groups;
+  if (ReplicaOn(view.self(), view.state().meta_replicas()) != nullptr) {
+    groups.push_back(kMetaGroup);
+  }
+  for (const kv::v1::Keyspace& keyspace : view.state().keyspaces()) {
+    if (IsHidden(keyspace) || IsQuorum(keyspace)) {
+      continue;
+    }
+    for (const kv::v1::PartitionPlacement& placement : keyspace.partitions()) {
+      if (ReplicaOn(view.self(), placement.replicas()) != nullptr) {
+        groups.emplace_back(placement.group_id());
+      }
+    }
+  }
+  return groups;
+}
+
 }  // namespace
+
+void Readiness::Start(Executor* loop, AskIndex ask) {
+  comparing_.StartAt(loop, parts_.clock->Now(),
+                     [this, ask = std::move(ask)]() -> PeriodicTask::NextRun {
+                       if (CompareWithLeaders(ask)) {
+                         return std::nullopt;
+                       }
+                       return parts_.clock->Now() + kCatchUpInterval;
+                     });
+}
+
+bool Readiness::CompareWithLeaders(const AskIndex& ask) {
+  const auto view = parts_.view->Served();
+  if (!view.ok()) {
+    return false;
+  }
+  const HostStats stats = parts_.host->Stats();
+  const MonotonicTime now = parts_.clock->Now();
+  {
+    const MutexLock lock(&mutex_);
+    std::erase_if(targets_, [now](const auto& each) { return each.second.until < now; });
+    for (const ReplicaStats& replica : stats.replicas) {
+      const auto target = targets_.find(replica.group);
+      if (target != targets_.end() && replica.applied_index >= target->second.index &&
+          !replica.returning) {
+        caught_up_.insert(replica.group);
+        targets_.erase(target);
+      }
+    }
+  }
+  const std::vector<GroupId> behind = VotersBehind(**view);
+  for (const GroupId group : behind) {
+    const NodeId leader = parts_.host->LeaderOf(group);
+    {
+      const MutexLock lock(&mutex_);
+      if (leader.IsZero() || targets_.size() >= kTargetsMax ||
+          !targets_.try_emplace(group).second) {
+        continue;
+      }
+    }
+    ask(leader, group, now + kAskTimeout, std::bind_front(&Readiness::OnIndex, this, group));
+  }
+  return behind.empty();
+}
+
+void Readiness::OnIndex(GroupId group, const absl::StatusOr<uint64_t>& index) {
+  const MutexLock lock(&mutex_);
+  if (index.ok()) {
+    targets_[group] = {.index = *index, .until = parts_.clock->Now() + kCatchUpWithin};
+  } else {
+    targets_.erase(group);
+  }
+}
+
+std::vector<GroupId> Readiness::VotersBehind(const ClusterView& view) const {
+  const MutexLock lock(&mutex_);
+  if (all_caught_up_) {
+    return {};
+  }
+  std::vector<GroupId> groups;
+  for (const GroupId group : GroupsWithVote(view)) {
+    if (!caught_up_.contains(group) && parts_.host->LeaderOf(group) != view.self()) {
+      groups.push_back(group);
+    }
+  }
+  all_caught_up_ = groups.empty();
+  return groups;
+}
+
+std::optional<NodeReadiness::Cause> Readiness::CatchingUp(const ClusterView& view) const {
+  const size_t behind = VotersBehind(view).size();
+  if (behind == 0) {
+    return std::nullopt;
+  }
+  return Cause{
+      .what = fmt::format("{} of the replicas here have not caught up since the start", behind),
+      .fix = "wait; if it stays, see `kvctl health`"};
+}
 
 std::optional<NodeReadiness::Cause> Readiness::StoreFailure() const {
   const absl::Status health = parts_.host->StoreHealth();
@@ -82,7 +182,8 @@ NodeReadiness Readiness::Get() const {
     readiness.causes.push_back({.what = std::string(upgraded.message()), .fix = ""});
   }
   const auto diverged = parts_.meta == nullptr ? std::nullopt : parts_.meta->Divergence();
-  for (const auto& cause : {diverged, WaitingFor(**view), LostContact()}) {
+  const auto starting = WaitingFor(**view).or_else([&] { return CatchingUp(**view); });
+  for (const auto& cause : {diverged, starting, LostContact()}) {
     if (cause) {
       readiness.causes.push_back(*cause);
     }

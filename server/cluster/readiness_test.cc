@@ -36,7 +36,7 @@ class ReadinessTest : public ::testing::Test {
       replica->set_incarnation(20 + i);
     }
     view_.Set(std::make_shared<const ClusterView>(state, NodeId(1)));
-    SetLeaders(2, 2, 2);
+    SetLeaders(1, 1, 1);
   }
 
   void SetLeaders(uint64_t first, uint64_t second, uint64_t third) {
@@ -67,10 +67,76 @@ class ReadinessTest : public ::testing::Test {
 TEST_F(ReadinessTest, WaitsForEveryLeaderOnce) {
   SetLeaders(2, 0, 2);
   EXPECT_THAT(readiness_.Get().Reason(), HasSubstr("1 of 3 replicas"));
-  SetLeaders(2, 1, 2);
+  SetLeaders(1, 1, 1);
   EXPECT_TRUE(readiness_.Get().ready());
   SetLeaders(2, 0, 2);
   EXPECT_TRUE(After(seconds(60)).ready()) << "one partition without a leader says so itself";
+}
+
+// Node 2 leads the partitions, and has applied entry 7 of each.
+class ReadinessCatchUpTest : public ReadinessTest {
+ protected:
+  ReadinessCatchUpTest() {
+    SetLeaders(2, 2, 2);
+    readiness_.Start(&loop_,
+                     [this](NodeId leader, GroupId, MonotonicTime, Callback<uint64_t> done) {
+                       EXPECT_EQ(leader, NodeId(2));
+                       done(leaders_index_);
+                     });
+  }
+  void Apply(uint64_t index) {
+    for (ReplicaStats& replica : host_.figures.replicas) {
+      replica.applied_index = index;
+    }
+  }
+
+  ManualLoop loop_{&clock_};
+  absl::StatusOr<uint64_t> leaders_index_{7};
+};
+
+TEST_F(ReadinessCatchUpTest, WaitsForEveryVoterOnce) {
+  Apply(7);
+  host_.figures.replicas[0].applied_index = 6;
+  host_.figures.replicas[1].returning = true;
+  EXPECT_THAT(After(seconds(5)).Reason(), HasSubstr("2 of the replicas here have not caught up"));
+  Apply(7);
+  host_.figures.replicas[1].returning = false;
+  EXPECT_TRUE(After(seconds(1)).ready());
+  leaders_index_ = 100;
+  EXPECT_TRUE(After(seconds(60)).ready()) << "later lag does not count";
+}
+
+TEST_F(ReadinessCatchUpTest, VoterMayTrailItsLeaderByASecond) {
+  const auto trail_by = [this](uint64_t tenths) {
+    for (int step = 0; step < 100; ++step) {
+      leaders_index_ = *leaders_index_ + 1;
+      Apply(*leaders_index_ - tenths);
+      clock_.RunFor(std::chrono::milliseconds(100));
+    }
+    return readiness_.Get();
+  };
+  leaders_index_ = 100;
+  EXPECT_FALSE(trail_by(20).ready());
+  EXPECT_TRUE(trail_by(5).ready());
+}
+
+TEST_F(ReadinessCatchUpTest, AsksAgainUntilTheLeaderAnswers) {
+  Apply(7);
+  leaders_index_ = absl::UnavailableError("it cannot confirm that it is the leader");
+  EXPECT_FALSE(After(seconds(5)).ready());
+  leaders_index_ = 7;
+  EXPECT_TRUE(After(seconds(1)).ready());
+}
+
+TEST_F(ReadinessCatchUpTest, IncomingReplicasDoNotCount) {
+  internal::v1::ClusterState state = view_.Get()->state();
+  for (auto& placement : *state.mutable_keyspaces(0)->mutable_partitions()) {
+    *placement.mutable_coming() = placement.replicas();
+    placement.mutable_replicas(0)->set_node_id(2);
+    placement.mutable_replicas(0)->set_incarnation(30 + placement.partition());
+  }
+  view_.Set(std::make_shared<const ClusterView>(state, NodeId(1)));
+  EXPECT_TRUE(readiness_.Get().ready());
 }
 
 TEST_F(ReadinessTest, NodeThatNoPeerHearsHasLostContact) {

@@ -226,12 +226,14 @@ TEST_P(SnapshotWithoutRoomTest, TheReplicaIsRebuiltInPlaceOfItsOldData) {
   StartAll();
   scheduler_.RunFor(4 * kSecond);
   EXPECT_THAT(HealthText(), ::testing::StartsWith(
-                                "degraded: 3 of 3 nodes ready\na replica waits for a snapshot"));
+                                "degraded: 2 of 3 nodes ready\na replica waits for a snapshot"));
+  EXPECT_THAT(cluster_.node(3)->readiness().Reason(), ::testing::HasSubstr("not caught up"));
   cluster_.Crash(1, CrashKind::kProcess);
   scheduler_.RunFor(30 * kSecond);
   EXPECT_THAT(HealthText(), ::testing::HasSubstr("NO DISK SPACE for any write to 1 partition"));
   StartAll();
   scheduler_.RunFor(40 * kSecond);
+  EXPECT_EQ(cluster_.node(3)->readiness().Reason(), "");
   cluster_.Crash(1, CrashKind::kProcess);
   WriteKeys("config", 1, value);
   ExpectKeys("config", 64, value);
