@@ -2,6 +2,7 @@
 #ifndef SERVER_CLUSTER_NODE_READINESS_H_
 #define SERVER_CLUSTER_NODE_READINESS_H_
 
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -27,6 +28,8 @@ struct NodeReadiness {
   }
 
   std::vector<Cause> causes;
+  // An earlier node at this address still has replicas. This one serves, but no other may stop.
+  std::optional<Cause> predecessor{};
 };
 
 }  // namespace quorate

@@ -188,7 +188,30 @@ NodeReadiness Readiness::Get() const {
       readiness.causes.push_back(*cause);
     }
   }
+  if (node != nullptr) {
+    readiness.predecessor = Predecessor(**view, node->node());
+  }
   return readiness;
+}
+
+std::optional<NodeReadiness::Cause> Readiness::Predecessor(const ClusterView& view,
+                                                           const kv::v1::Node& own) const {
+  const MutexLock lock(&mutex_);
+  if (is_rebuilt_) {
+    return std::nullopt;
+  }
+  for (const auto& [holder, count] : ReplicaCounts(view.state())) {
+    const internal::v1::NodeRecord* const other = view.node(holder);
+    if (holder < view.self() && other != nullptr && other->node().address() == own.address()) {
+      return Cause{.what = fmt::format("node {} had this address, and {} of its replicas are not "
+                                       "rebuilt yet",
+                                       holder.value(), count),
+                   .fix = fmt::format("see `kvctl tasks`, or begin with `kvctl node drain {}`",
+                                      holder.value())};
+    }
+  }
+  is_rebuilt_ = true;
+  return std::nullopt;
 }
 
 std::optional<NodeReadiness::Cause> Readiness::WaitingFor(const ClusterView& view) const {

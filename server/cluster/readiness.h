@@ -76,6 +76,9 @@ class Readiness {
   [[nodiscard]] std::optional<Cause> WaitingFor(const ClusterView& view) const;
   [[nodiscard]] std::optional<Cause> CatchingUp(const ClusterView& view) const;
   [[nodiscard]] std::optional<Cause> LostContact() const;
+  // Returns nullopt once no earlier node at this one's address has a replica.
+  [[nodiscard]] std::optional<Cause> Predecessor(const ClusterView& view,
+                                                 const kv::v1::Node& own) const;
   // Returns the groups whose local voter has not caught up yet. Once empty, it stays so.
   [[nodiscard]] std::vector<GroupId> VotersBehind(const ClusterView& view) const;
   // Returns whether all have caught up.
@@ -86,6 +89,7 @@ class Readiness {
   mutable Mutex mutex_;
   mutable bool led_once_ ABSL_GUARDED_BY(mutex_) = false;
   mutable bool all_caught_up_ ABSL_GUARDED_BY(mutex_) = false;
+  mutable bool is_rebuilt_ ABSL_GUARDED_BY(mutex_) = false;
   std::set<GroupId> caught_up_ ABSL_GUARDED_BY(mutex_);
   std::map<GroupId, Target> targets_ ABSL_GUARDED_BY(mutex_);
   mutable std::optional<MonotonicTime> next_poll_ ABSL_GUARDED_BY(mutex_);

@@ -7,6 +7,7 @@ The row of a new metric has to be put into one of the page's tables by hand."""
 import json
 import os
 import re
+import shutil
 import subprocess
 import unittest
 
@@ -232,6 +233,28 @@ class LostContactTest(cluster.ClusterTest):
             node.start()
         for node in nodes.nodes:
             node.wait_ready()
+
+
+class LostDiskTest(cluster.ClusterTest):
+    def test_the_successor_serves_at_once_and_says_when_the_replicas_are_rebuilt(self):
+        nodes = self.new_cluster()
+        nodes.start_and_init()
+        nodes.create_keyspace("orders", "--partitions", "2")
+        self.assert_code(cluster.DONE, nodes.kvctl_again("cluster", "set", "--replace-after", "never"))
+        wait_until(lambda: nodes.kvctl("health").code == cluster.DONE, cluster.PATIENCE_S, "it is healthy")
+        lost = nodes.nodes[2]
+        old = next(each["id"] for each in nodes.status()["nodes"] if each["address"] == lost.address)
+        lost.kill()
+        shutil.rmtree(lost.data_dir)
+        lost.start()
+        lost.wait_ready()
+        status, text = lost.get("/readyz?rebuilt")
+        self.assertEqual(503, status)
+        self.assertIn(f"node {old} had this address", text)
+        self.assertEqual(200, nodes.nodes[0].get("/readyz?rebuilt")[0])
+        wait_until(lambda: nodes.kvctl("node", "drain", str(old)).code == cluster.DONE, cluster.PATIENCE_S,
+                   "the drain begins")
+        wait_until(lambda: lost.get("/readyz?rebuilt")[0] == 200, cluster.PATIENCE_S, "all is rebuilt")
 
 
 if __name__ == "__main__":

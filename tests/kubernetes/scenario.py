@@ -167,6 +167,8 @@ class Scenario:
         del self.keyspaces["single"]
         self.delete_volume("db-0")
         wait_until(lambda: len(self.nodes()) == 6 and self.kubelet.newest("db-0").ready, "db-0 is a new node")
+        old = next(node for node in self.nodes() if node["address"].startswith("db-0."))
+        assert not old["replicas"], f"db-0 is ready before the replicas are rebuilt: {old}"
         self.verify(5)
 
     def reinstall_without_the_first_volume(self) -> None:

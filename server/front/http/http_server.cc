@@ -40,6 +40,8 @@ HttpAnswer PageFor(const HttpHead& head, const HttpConnection& connection,
     if (head.target == "/readyz?local" || head.target == "/readyz?local=1" ||
         head.target == "/readyz?local=true") {
       std::erase_if(readiness.causes, [](const auto& cause) { return cause.is_lost_contact; });
+    } else if (head.target == "/readyz?rebuilt" && readiness.predecessor) {
+      readiness.causes.push_back(*readiness.predecessor);
     }
     return ReadinessPage(readiness, "ready", "not ready");
   }

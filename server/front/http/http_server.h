@@ -32,6 +32,7 @@ struct HttpSources {
 // GET /healthz  200 while the process runs; 503 with the cause if it needs a restart.
 // GET /readyz   200 if the node is serving; otherwise 503 with each cause and its remedy.
 //               With ?local, lost contact with the cluster is no cause.
+//               With ?rebuilt, the replicas of an earlier node at this address are one.
 // GET /metrics  Prometheus text.
 //
 // The first two allow plaintext even if TLS is required, since supervisors have no certificates.

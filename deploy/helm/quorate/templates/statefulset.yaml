@@ -104,7 +104,9 @@ spec:
             timeoutSeconds: 5
             failureThreshold: 6
           readinessProbe:
-            httpGet: {path: /readyz, port: http}
+            # After the loss of its volume, the pod uses up the disruption budget until the old
+            # node's replicas are rebuilt.
+            httpGet: {path: "/readyz?rebuilt", port: http}
             periodSeconds: 2
             timeoutSeconds: 5
           resources: {{ toJson .Values.resources }}
