@@ -113,6 +113,9 @@ class Scenario:
 
     def install(self) -> None:
         assert "insecure=true" in error_of(run, "helm", "install", "db", CHART, "--set=image=any")
+        five = ("helm", "install", "db", CHART, VALUES, "--set=replicas=5", "--dry-run=server")
+        assert "the hosts are in 3 zones" in error_of(run, *five)
+        run(*five, r"--set=nodeSelector.topology\.kubernetes\.io/zone=a")
         self.kubelet.held = {"db-0"}
         run("helm", "install", "db", CHART, VALUES)
         wait_until(lambda: self.pods().get("db-2"), "db-2 runs")
@@ -167,8 +170,8 @@ class Scenario:
         del self.keyspaces["single"]
         self.delete_volume("db-0")
         wait_until(lambda: len(self.nodes()) == 6 and self.kubelet.newest("db-0").ready, "db-0 is a new node")
-        old = next(node for node in self.nodes() if node["address"].startswith("db-0."))
-        assert not old["replicas"], f"db-0 is ready before the replicas are rebuilt: {old}"
+        status = self.kvctl("status -o json")
+        assert "holds nothing, and a newer node" in status, f"db-0 is ready before the rebuild: {status}"
         self.verify(5)
 
     def reinstall_without_the_first_volume(self) -> None:
@@ -179,7 +182,7 @@ class Scenario:
         # The worst order: the empty pod and the Job run while no member of the cluster does.
         self.kubelet.held = {"db-1", "db-2", "db-3", "db-4"}
         known = self.kubelet.newest("db-init")
-        run("helm", "install", "db", CHART, VALUES, "--set=replicas=5")
+        run("helm", "install", "db", CHART, VALUES, "--set=replicas=5,spread.skipZoneCheck=true")
         wait_until(lambda: (job := self.kubelet.newest("db-init")) is not known
                    and ("named by --join" in job.log.read_text() or job.process.poll() is not None), "init has tried")
         assert self.kubelet.newest("db-init").process.poll() is None, "init created a second cluster"

@@ -48,6 +48,9 @@ spread:
   # What the scheduler does if it cannot spread the pods evenly: ScheduleAnyway or DoNotSchedule.
   zones: ScheduleAnyway
   hosts: ScheduleAnyway
+  # Before Kubernetes 1.35, pods get no zone label, so the chart refuses more than three on hosts in
+  # several zones. With true it does not, and one zone may hold most replicas of a partition.
+  skipZoneCheck: false
 
 # How long a restarted pod must be ready before a rolling upgrade stops the next one.
 minReadySeconds: 10
