@@ -449,7 +449,11 @@ class ThreeNodesTest(Secured):
         self.cluster.nodes[2].stop()
         self.admin("grant", "shop", "write", "k")
         self.admin("revoke", "shop", "other", "--accept-unreached")
-        for words in (["revoke", "shop", "k"], ["token", "drop", "shop", token], ["user", "drop", "shop"]):
+        self.admin("grant", "shop", "read", "k", "--accept-unreached")
+        self.admin("grant", "shop", "write", "k")
+        lowering = ["grant", "shop", "read", "k"]
+        for words in (lowering, lowering, ["auth", "enable"], ["revoke", "shop", "k"], ["token", "drop", "shop", token],
+                      ["user", "drop", "shop"]):
             result = self.cluster.kvctl(*self.flags_of("admin"), *words)
             self.assert_code(UNKNOWN, result)
             self.assertIn("--accept-unreached", result.errors)
@@ -458,7 +462,7 @@ class ThreeNodesTest(Secured):
     def test_a_node_that_was_down_is_named_and_stops_if_it_came_back_with_less(self):
         away = self.cluster.nodes[2]
         away.stop()
-        self.assertEqual(len(self.admin("names", "require").json()["unreached_nodes"]), 1)
+        self.assertEqual(len(self.admin("names", "require", "--accept-unreached").json()["unreached_nodes"]), 1)
         back = run(away.command(*self.certs.node_flags(), "--tls", "prefer"))
         self.assert_code(REFUSED, back)
         self.assertIn("the cluster requires authentication", back.errors)

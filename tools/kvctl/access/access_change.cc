@@ -1,5 +1,6 @@
 #include "tools/kvctl/access/access_change.h"
 
+#include <algorithm>
 #include <cerrno>
 #include <chrono>
 #include <cstdio>
@@ -8,6 +9,7 @@
 #include <string>
 #include <system_error>
 #include <thread>
+#include <variant>
 
 #include "common/status_macros.h"
 #include "common/tls/token.h"
@@ -43,8 +45,9 @@ class AccessChanger {
   AccessChanger(Context& context, const AccessFlags& flags) : context_(context), flags_(flags) {}
 
   absl::Status Run(const client::AccessChange& change, const std::string& absent) {
-    RETURN_IF_ERROR(Send(change));
     const bool revokes = !absent.empty();
+    ASSIGN_OR_RETURN(const bool narrows, MayNarrow(change));
+    RETURN_IF_ERROR(Send(change));
     if (!result_.changed && revokes) {
       context_.Report(CheckLaggingNodes());
       return CommandError(kExitNotFound, "not-found", absent);
@@ -59,7 +62,7 @@ class AccessChanger {
     if (Lifts()) {
       context_.Remark("the rules of other patterns that match still apply: see `kvctl quota list`");
     }
-    return CheckLaggingNodes(revokes && !flags_.accepts_unreached);
+    return CheckLaggingNodes((revokes || narrows) && !flags_.accepts_unreached);
   }
 
   // Programs may reload the token file, so it is replaced only once the new token is valid.
@@ -104,6 +107,26 @@ class AccessChanger {
   [[nodiscard]] bool Lifts() const {
     return flags_.operations == 0U || flags_.bytes == 0U || flags_.stored == 0U ||
            flags_.audit == "none";
+  }
+
+  // Whether a change that removes nothing may take access away all the same. A grant that the user
+  // has already counts, since it may repeat one that lowered the right and has not reached a node.
+  absl::StatusOr<bool> MayNarrow(const client::AccessChange& change) {
+    if (const auto* const names = std::get_if<client::RequireNames>(&change)) {
+      return names->required;
+    }
+    const auto* const set = std::get_if<client::SetGrant>(&change);
+    if (set == nullptr || set->grant.right == client::Right::kNone ||
+        set->grant.right == client::Right::kAdmin) {
+      return false;
+    }
+    ASSIGN_OR_RETURN(client::Client* const client, context_.Connect());
+    const auto before = client->GetAccess(context_.admin_options());
+    RETURN_IF_ERROR(context_.Check(before));
+    const auto user = std::ranges::find(before.users, set->user, &client::UserInfo::name);
+    return user != before.users.end() && std::ranges::any_of(user->grants, [set](const auto& held) {
+             return held.keyspaces == set->grant.keyspaces && held.right >= set->grant.right;
+           });
   }
 
   absl::Status Send(const client::AccessChange& change) {
@@ -189,6 +212,13 @@ absl::Status IssueToken(Context& context, const AccessFlags& flags,
 
 void AddDryRunFlag(Command& command, AccessFlags& flags) {
   command.Flag("--dry-run", &flags.dry_run, "only check the change");
+}
+
+void AddUnreachedFlag(Command& command, AccessFlags& flags) {
+  command
+      .Flag("--accept-unreached", &flags.accepts_unreached,
+            "succeed even if a node cannot be reached")
+      .NoEnvironment();
 }
 
 void AddPatternArgument(Command& command, AccessFlags& flags) {

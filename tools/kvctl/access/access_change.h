@@ -28,11 +28,12 @@ struct AccessFlags {
 };
 
 void AddDryRunFlag(Command& command, AccessFlags& flags);
+void AddUnreachedFlag(Command& command, AccessFlags& flags);
 void AddPatternArgument(Command& command, AccessFlags& flags);
 
 // Applies the change and prints the result. If nothing changed and `absent` is not empty, fails
-// with that message: a typo must not look like a revoked permission. Such a change takes access
-// away, so it also fails while a node is unreached, unless the flags accept that.
+// with that message: a typo must not look like a revoked permission. A change that may take access
+// away also fails while a node is unreached, unless the flags accept that.
 absl::Status ChangeAccess(Context& context, const AccessFlags& flags,
                           const client::AccessChange& change, const std::string& absent = "");
 // Applies a change that adds `token`, then prints or saves the token.

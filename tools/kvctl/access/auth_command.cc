@@ -51,6 +51,8 @@ void AddAuthCommand(Command& root) {
   for (Command* command : {&enable, &disable, &require, &waive}) {
     AddDryRunFlag(*command, flags);
   }
+  AddUnreachedFlag(enable, flags);
+  AddUnreachedFlag(require, flags);
 }
 
 }  // namespace quorate::kvctl

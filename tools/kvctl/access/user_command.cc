@@ -93,13 +93,6 @@ void AddUserArgument(Command& command, AccessFlags& flags) {
   command.Argument("USER", &flags.user);
 }
 
-void AddUnreachedFlag(Command& command, AccessFlags& flags) {
-  command
-      .Flag("--accept-unreached", &flags.accepts_unreached,
-            "succeed even if a node cannot be reached")
-      .NoEnvironment();
-}
-
 void AddSaveFlag(Command& command, AccessFlags& flags) {
   command
       .Flag("--save FILE", &flags.save,
@@ -157,6 +150,7 @@ void AddUserCommand(Command& root) {
   grant.Argument("RIGHT", &flags.right, "read, write or admin; each includes those before")
       .OneOf({kRightNames.begin() + 1, kRightNames.end()});
   AddPatternArgument(grant, flags);
+  AddUnreachedFlag(grant, flags);
   grant.examples = {{"kvctl grant shop write orders", "one keyspace"},
                     {"kvctl grant anna admin 'team-a-*'", "she may create and drop these"},
                     {"kvctl grant ops admin '*'", "the whole cluster"}};
