@@ -89,6 +89,7 @@ TEST_F(WaitLoopTest, NoLaterStepDeniesAnEarlierOne) {
     const auto error = ErrorOf([&] { return CommandError(code, "any", "it failed"); });
     EXPECT_EQ(error["exit_code"], kExitUnknown);
     EXPECT_EQ(error["message"], "it failed; node 3 was removed");
+    EXPECT_EQ(context_.Report(ExitWith(code)), kExitUnknown) << "an error that was printed before";
   }
   // Its code promises nothing, but its words did.
   const auto busy =

@@ -232,9 +232,6 @@ void Context::NoteApplied(std::string what) { applied_ = std::move(what); }
 
 int Context::Report(const absl::Status& status) {
   ErrorReport report = ReportOf(status);
-  if (report.reason.empty()) {
-    return report.code;
-  }
   if (!applied_.empty()) {
     if (report.code == kExitUnreachable || report.code == kExitNotAuthorised ||
         report.code == kExitCannotServe) {
@@ -246,7 +243,9 @@ int Context::Report(const absl::Status& status) {
       report.message = fmt::format("{}; {}", WithoutDenial(report.message), applied_);
     }
   }
-  PrintError(json(), command(), report);
+  if (!report.reason.empty()) {
+    PrintError(json(), command(), report);
+  }
   return report.code;
 }
 

@@ -89,7 +89,7 @@ absl::Status RunDeleteMany(Context& context, const DataFlags& flags) {
   const client::Keyspace keyspace = client->keyspace(flags.keyspace);
   Table table({"key", "existed"});
   auto all = Json::array();
-  absl::Status status = ForEachKey<client::WriteResult>(
+  const absl::Status status = ForEachKey<client::WriteResult>(
       context, keys,
       [&](const std::string& key, auto handler) {
         keyspace.DeleteAsync(key, options, std::move(handler));
@@ -106,11 +106,8 @@ absl::Status RunDeleteMany(Context& context, const DataFlags& flags) {
       });
   if (!all.empty()) {
     context.Print(table, {{"results", std::move(all)}}, "results");
-    // These codes would say that no key is deleted.
-    const int code = ReportOf(status).code;
-    if (code == kExitUnreachable || code == kExitNotAuthorised || code == kExitCannotServe) {
-      status = ExitWith(kExitUnknown);
-    }
+    // Only now, so that the error of each key has kept its own outcome.
+    context.NoteApplied("the keys that are listed are deleted");
   }
   return KeepSession(context, flags, options.session, status);
 }
