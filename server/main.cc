@@ -254,7 +254,10 @@ class Process {
         audit_writer_("audit", runtime_.runtime().clock),
         audit_(
             {.folder = options.audit_dir.empty() ? options.data_dir + "/audit" : options.audit_dir},
-            &audit_writer_, runtime_.runtime().metrics.get()),
+            {.clock = runtime_.runtime().clock,
+             .writer = &audit_writer_,
+             .timers = runtime_.runtime().workers[0],
+             .metrics = runtime_.runtime().metrics.get()}),
         reclaimer_("reclaimer", runtime_.runtime().clock),
         grpc_(size_.grpc_threads, "grpc", &runtime_.runtime()) {
     entry_.emplace(EntryOptions(), runtime_.runtime().clock);

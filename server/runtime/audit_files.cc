@@ -1,11 +1,13 @@
 #include "server/runtime/audit_files.h"
 
+#include <fcntl.h>
 #include <fmt/format.h>
 #include <spdlog/sinks/rotating_file_sink.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include <cerrno>
+#include <cstdio>
 #include <fstream>
 #include <system_error>
 #include <utility>
@@ -24,23 +26,66 @@ bool EndsWithinALine(const std::string& path) {
   return file.seekg(-1, std::ios::end).get(last) && last != '\n';
 }
 
+// A folder that cannot be read or synced at all is no failure of the disk.
+int ErrorOfFolderSync(const std::string& path) {
+  const int folder = open(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+  const int error = folder < 0 || fsync(folder) != 0 ? errno : 0;
+  if (folder >= 0) {
+    close(folder);
+  }
+  return error == EACCES || error == EINVAL || error == EROFS ? 0 : error;
+}
+
 }  // namespace
+
+struct AuditFiles::Waiter {
+  Task then;
+  std::atomic<bool> is_settled{false};
+};
 
 struct AuditFiles::File {
   File(const std::string& path, const AuditFileOptions& options)
-      : sink(path, options.file_bytes_max, options.old_files_max) {
+      : sink(path, options.file_bytes_max, options.old_files_max, /*rotate_on_open=*/false,
+             Handlers()) {
     sink.set_pattern("%v");
     if (EndsWithinALine(path)) {
       sink.log(spdlog::details::log_msg("", spdlog::level::info, ""));
     }
   }
+
+  spdlog::file_event_handlers Handlers() {
+    spdlog::file_event_handlers handlers;
+    handlers.after_open = [this](const std::string& /*path*/, std::FILE* opened) {
+      descriptor = fileno(opened);
+      is_name_synced = false;
+    };
+    return handlers;
+  }
+
+  // Call it after a flush. A new file also needs its name on the disk, and that of its folder.
+  absl::Status Sync(const std::string& folder) {
+    // EINVAL: the name leads to a pipe or a terminal.
+    int error = fdatasync(descriptor) == 0 || errno == EINVAL ? 0 : errno;
+    if (error == 0 && !std::exchange(is_name_synced, true)) {
+      error = ErrorOfFolderSync(folder);
+      error = error != 0 ? error : ErrorOfFolderSync(folder + "/..");
+    }
+    return error == 0 ? absl::OkStatus()
+                      : absl::UnavailableError(
+                            fmt::format("the audit log cannot be synced in {}: {}", folder,
+                                        std::generic_category().message(error)));
+  }
+
+  // The sink sets these two whenever it opens or rotates the file, so they are declared before it.
+  int descriptor = -1;
+  bool is_name_synced = false;
   spdlog::sinks::rotating_file_sink_st sink;
 };
 
-AuditFiles::AuditFiles(AuditFileOptions options, Executor* writer, MetricsRegistry* metrics)
+AuditFiles::AuditFiles(AuditFileOptions options, const Parts& parts)
     : options_(std::move(options)),
-      writer_(writer),
-      lost_(metrics->GetCounter(
+      parts_(parts),
+      lost_(parts.metrics->GetCounter(
           {.name = "quorate_audit_lines_lost_total",
            .help = "Audit log lines dropped because the disk failed or was too slow."})) {}
 
@@ -57,23 +102,50 @@ absl::Status AuditFiles::Prepare() const {
   return absl::OkStatus();
 }
 
-void AuditFiles::Append(AuditKind kind, std::string line) {
+void AuditFiles::Append(AuditKind kind, std::string line, Task then) {
+  std::shared_ptr<Waiter> waiter;
+  TimerId timer = 0;
+  if (then != nullptr) {
+    waiter = std::make_shared<Waiter>();
+    waiter->then = std::move(then);
+    timer = parts_.timers->PostAt(parts_.clock->Now() + options_.sync_wait_max,
+                                  [this, waiter] { Settle(waiter.get(), /*is_kept=*/false); });
+  }
+  auto finish = [this, waiter, timer](bool is_kept) {
+    Settle(waiter.get(), is_kept);
+    if (timer != 0) {
+      parts_.timers->Cancel(timer);
+    }
+  };
   const auto index = static_cast<size_t>(kind);
   const size_t bytes = line.size();
   std::atomic<size_t>& waiting = waiting_bytes_.at(index);
   // One line is always accepted, whatever its size: a batch's line may have megabytes.
   const bool taken = waiting.fetch_add(bytes) < options_.waiting_bytes_max &&
-                     writer_->Post([this, index, &waiting, line = std::move(line)] {
+                     parts_.writer->Post([this, index, &waiting, finish, syncs = waiter != nullptr,
+                                          line = std::move(line)] {
                        waiting.fetch_sub(line.size());
-                       Write(index, line);
+                       finish(Write(index, line, syncs));
                      });
   if (!taken) {
     waiting.fetch_sub(bytes);
-    lost_.Add();
+    finish(/*is_kept=*/false);
   }
 }
 
-void AuditFiles::Write(size_t kind, const std::string& line) {
+void AuditFiles::Settle(Waiter* waiter, bool is_kept) {
+  if (waiter != nullptr && waiter->is_settled.exchange(true)) {
+    return;
+  }
+  if (!is_kept) {
+    lost_.Add();
+  }
+  if (waiter != nullptr) {
+    std::exchange(waiter->then, nullptr)();
+  }
+}
+
+bool AuditFiles::Write(size_t kind, const std::string& line, bool syncs) {
   std::unique_ptr<File>& file = files_.at(kind);
   absl::Status status = file == nullptr ? Prepare() : absl::OkStatus();
   try {
@@ -84,17 +156,18 @@ void AuditFiles::Write(size_t kind, const std::string& line) {
     if (status.ok()) {
       file->sink.log(spdlog::details::log_msg("", spdlog::level::info, line));
       file->sink.flush();
+      status = syncs ? file->Sync(options_.folder) : status;
     }
   } catch (const spdlog::spdlog_ex& error) {
     status = absl::UnavailableError(error.what());
-    file = nullptr;
   }
   if (!status.ok()) {
-    lost_.Add();
+    file = nullptr;
   }
   if (!std::exchange(failing_, !status.ok()) && failing_) {
     LogError("audit/not_written", {{"cause", std::string(status.message())}});
   }
+  return status.ok();
 }
 
 }  // namespace quorate

@@ -4,6 +4,8 @@
 #include <cstdint>
 #include <string>
 
+#include "common/executor.h"
+
 namespace quorate {
 
 // Each kind has its own files and limits, so a flood of one kind cannot displace another.
@@ -13,8 +15,9 @@ enum class AuditKind : uint8_t { kAdmin, kRefused, kData };
 class AuditLog {
  public:
   virtual ~AuditLog() = default;
-  // Appends one line, given without its newline. Does not block.
-  virtual void Append(AuditKind kind, std::string line) = 0;
+  // Appends one line, given without its newline. Does not block. `then` may be null. Otherwise it
+  // runs once, on any thread or at once: when the line is synced, or has been counted as lost.
+  virtual void Append(AuditKind kind, std::string line, Task then) = 0;
 };
 
 }  // namespace quorate

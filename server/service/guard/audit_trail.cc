@@ -246,13 +246,17 @@ std::string AuditTrail::BeginLine(NodeId node) const {
 void AuditTrail::WriteSuppressedCount() {
   const MutexLock lock(&mutex_);
   if (const uint64_t count = std::exchange(left_out_, 0); count != 0) {
-    log_->Append(AuditKind::kRefused, BeginLine(node_) + fmt::format(R"(,"left_out":{}}})", count));
+    log_->Append(AuditKind::kRefused, BeginLine(node_) + fmt::format(R"(,"left_out":{}}})", count),
+                 nullptr);
   }
 }
 
-void AuditTrail::Write(AuditKind kind, const Entry& entry) {
+void AuditTrail::Write(AuditKind kind, const Entry& entry, Task then) {
   uint64_t left_out = 0;
   if (log_ == nullptr || (kind == AuditKind::kRefused && !TakeRefusal(entry, &left_out))) {
+    if (then != nullptr) {
+      then();
+    }
     return;
   }
   std::string json = BeginLine(NodeOfEntry(entry));
@@ -266,7 +270,7 @@ void AuditTrail::Write(AuditKind kind, const Entry& entry) {
   if (left_out != 0) {
     json += fmt::format(R"(,"left_out":{})", left_out);
   }
-  log_->Append(kind, std::move(json += '}'));
+  log_->Append(kind, std::move(json += '}'), std::move(then));
 }
 
 }  // namespace quorate

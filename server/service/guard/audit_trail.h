@@ -42,7 +42,8 @@ class AuditTrail {
   AuditTrail(const Clock* clock, AuditLog* log, Executor* timers)
       : clock_(clock), log_(log), timers_(timers) {}
 
-  void Write(AuditKind kind, const Entry& entry) ABSL_LOCKS_EXCLUDED(mutex_);
+  // `then` is as for AuditLog::Append. It runs at once if no line is written.
+  void Write(AuditKind kind, const Entry& entry, Task then) ABSL_LOCKS_EXCLUDED(mutex_);
   // Writes the count of suppressed rejections, unless it is zero.
   void WriteSuppressedCount() ABSL_LOCKS_EXCLUDED(mutex_);
 

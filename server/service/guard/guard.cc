@@ -1,6 +1,7 @@
 #include "server/service/guard/guard.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "common/status_macros.h"
 #include "fmt/format.h"
@@ -188,16 +189,24 @@ absl::Status Guard::Leave(CallState* state, const absl::Status& end,
   return refused;
 }
 
+void Guard::LeaveDone(CallState* state, Task answer) {
+  state->registration_.reset();
+  Log(AuditKind::kAdmin, *state, absl::OkStatus(), /*answer=*/nullptr, std::move(answer));
+  state->view_ = nullptr;
+}
+
 void Guard::Log(AuditKind kind, const CallState& state, const absl::Status& status,
-                const google::protobuf::Message* answer) {
+                const google::protobuf::Message* answer, Task then) {
   if (state.from_ == CallOrigin::kClient) {
-    trail_.Write(kind, {.view = state.view_.get(),
-                        .caller = state.caller(),
-                        .call = state.call_,
-                        .details = state.details_,
-                        .status = status,
-                        .answer = answer,
-                        .served = !state.entered_ && !IsEnforced(state)});
+    trail_.Write(kind,
+                 {.view = state.view_.get(),
+                  .caller = state.caller(),
+                  .call = state.call_,
+                  .details = state.details_,
+                  .status = status,
+                  .answer = answer,
+                  .served = !state.entered_ && !IsEnforced(state)},
+                 std::move(then));
   }
 }
 

@@ -52,6 +52,8 @@ class Guard {
               CallDescription call)
         : caller_(std::move(caller)), from_(from), call_(std::move(call)) {}
 
+    [[nodiscard]] bool is_admin_change() const { return audited_ == AuditKind::kAdmin; }
+
    private:
     friend class Guard;
 
@@ -85,6 +87,9 @@ class Guard {
   // caller has lost read access, send that error instead of the result.
   [[nodiscard]] absl::Status Leave(CallState* state, const absl::Status& end,
                                    const google::protobuf::Message* answer);
+  // In place of Leave, for an admin change that is done. `answer` runs on any thread, or at once,
+  // when the audit log has synced the call's line or given up on it.
+  void LeaveDone(CallState* state, Task answer);
   // Checks the caller again between the messages of a stream. Treat an error like one from Leave.
   [[nodiscard]] absl::Status Recheck(CallState* state);
 
@@ -108,7 +113,7 @@ class Guard {
                                         const google::protobuf::Message& request);
   [[nodiscard]] absl::Status CountAnswer(CallState* state, const google::protobuf::Message& answer);
   void Log(AuditKind kind, const CallState& state, const absl::Status& status,
-           const google::protobuf::Message* answer = nullptr);
+           const google::protobuf::Message* answer = nullptr, Task then = nullptr);
 
   const Parts parts_;
   Counter& unenforced_;

@@ -12,6 +12,7 @@
 #include "proto/result_status.h"
 #include "server/cluster/state/access.h"
 #include "server/cluster/state/test_access.h"
+#include "server/service/guard/guarded_services.h"
 
 namespace quorate {
 namespace {
@@ -20,6 +21,15 @@ using testing::AllOf;
 using testing::ElementsAre;
 using testing::HasSubstr;
 using testing::Not;
+
+class AgreeingAdmin final : public AdminService {
+ public:
+  void Dispatch(const CallContext& /*call*/, const AdminRpc& rpc) override {
+    VisitRpc(rpc, []<class Request>(const Request& /*request*/, auto reply) {
+      reply(ResponseOf<Request>());
+    });
+  }
+};
 
 // anna may write k, and names are required.
 class GuardTest : public testing::Test, public AuditLog {
@@ -34,8 +44,9 @@ class GuardTest : public testing::Test, public AuditLog {
     Make(fakes::RequiringNames());
   }
 
-  void Append(AuditKind kind, std::string line) override {
+  void Append(AuditKind kind, std::string line, Task then) override {
     lines_[kind].push_back(std::move(line));
+    after_sync_ = std::move(then);
   }
 
   void Publish() { view_.Set(std::make_shared<const ClusterView>(state_, NodeId(2))); }
@@ -85,6 +96,7 @@ class GuardTest : public testing::Test, public AuditLog {
   PublishedView view_;
   AuthorizedWrites writes_;
   std::map<AuditKind, std::vector<std::string>> lines_;
+  Task after_sync_;  // of the last line
   Guard::Parts parts_{.clock = &clock_,
                       .view = &view_,
                       .authorized_writes = &writes_,
@@ -275,6 +287,20 @@ TEST_F(GuardTest, AdministrationIsAlwaysLoggedAndPaddingDoesNotHideIt) {
   (void)Ask("admin", drop);
   (void)Ask("admin", kv::v1::ListTasksRequest());
   EXPECT_THAT(lines_[AuditKind::kAdmin], ElementsAre(HasSubstr(R"("request":{"name":"k"})")));
+}
+
+TEST_F(GuardTest, AnAdminChangeIsAnsweredOnlyOnceItsLineIsSynced) {
+  AgreeingAdmin inner;
+  CallContext call;
+  call.caller = fakes::WithCertificate("admin");
+  kv::v1::DropKeyspaceRequest drop;
+  drop.set_name("k");
+  bool is_done = false;
+  Guarded(&*guard_, &inner)->Call(call, drop, [&](const auto& answer) { is_done = answer.ok(); });
+  EXPECT_THAT(lines_[AuditKind::kAdmin], ElementsAre(HasSubstr(R"("outcome":"done")")));
+  ASSERT_FALSE(is_done);
+  after_sync_();
+  EXPECT_TRUE(is_done);
 }
 
 TEST_F(GuardTest, AFloodOfRefusalsIsCountedAndNotWritten) {

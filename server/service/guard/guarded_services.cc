@@ -85,6 +85,15 @@ class GuardedService : public Service {
     inner_->Call(call, request,
                  [guard = guard_, state = std::move(state),
                   reply = std::move(reply)](absl::StatusOr<Response> answer) mutable {
+                   if constexpr (kMethodOf<Request>.is_admin() && kMethodOf<Request>.writes()) {
+                     if (answer.ok() && state->is_admin_change()) {
+                       guard->LeaveDone(state.get(), [answer = std::move(answer),
+                                                      reply = std::move(reply)]() mutable {
+                         reply(std::move(answer));
+                       });
+                       return;
+                     }
+                   }
                    absl::Status refused =
                        guard->Leave(state.get(), answer.status(), answer.ok() ? &*answer : nullptr);
                    refused.ok() ? reply(std::move(answer)) : reply(std::move(refused));
