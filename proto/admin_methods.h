@@ -11,6 +11,10 @@
 
 namespace quorate {
 
+// The gRPC metadata in which an admin call names the cluster that it is meant for, by the first 16
+// digits of its id.
+inline constexpr char kClusterMetadata[] = "quorate-cluster";
+
 [[nodiscard]] inline Permission PermissionForStatus(const kv::v1::GetNodeStatusRequest& request) {
   return request.settings() ? Permission::kNodeSettings : Permission::kNodeStatus;
 }

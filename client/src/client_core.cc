@@ -49,6 +49,7 @@ std::shared_ptr<CoreParts> MakeParts(const ClientCoreOptions& options) {
   parts->short_lived = options.short_lived && options.region.empty();  // a forwarder may be far
   parts->on_retry = options.on_retry;
   parts->router = std::make_shared<Router>(options.endpoints, options.region);
+  parts->transport->TieAdminCalls([router = parts->router] { return router->cluster(); });
   parts->ids = std::make_shared<RequestIds>(options.client_id.value_or(ClientIdFrom(options.seed)));
   parts->refresher = std::make_shared<Refresher>(parts->transport, parts->clock, parts->executor,
                                                  parts->router, parts->ids, parts->Turn() >> 1);

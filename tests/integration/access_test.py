@@ -8,6 +8,7 @@ import io
 import json
 import os
 import re
+import shutil
 import ssl
 import stat
 import subprocess
@@ -17,6 +18,7 @@ import grpc
 
 import cluster
 from cluster import DONE, NOT_FOUND, PATIENCE_S, REFUSED, TREE, UNKNOWN, USAGE, ClusterTest, free_ports, run, wait_until
+from everyday_test import Terminal
 from plain_grpc import CHANNEL_OPTIONS, detail_of, messages
 from tls_test import Authority, read
 
@@ -469,6 +471,38 @@ class ThreeNodesTest(Secured):
         away.start(*self.certs.node_flags())
         wait_until(lambda: not self.admin("whoami").json()["unreached_nodes"], PATIENCE_S, "it holds there too")
         self.assert_refused("authentication required", self.kvctl(None, "get", "k", "a", endpoints=[away]))
+
+
+class ReusedAddressTest(ClusterTest):
+
+    def found_anew(self, nodes, node):
+        """Makes the node the only one of a new cluster that has the keyspace k."""
+        node.stop()
+        shutil.rmtree(node.data_dir)
+        node.join = []
+        node.start()
+        node.wait_up()
+        self.assert_code(DONE, nodes.kvctl_again("init", endpoints=[node]))
+        node.wait_ready()
+        self.assert_code(DONE, nodes.kvctl_again("keyspace", "create", "k", "--replicas", "1", endpoints=[node]))
+
+    def test_a_drop_does_not_reach_the_cluster_that_took_the_address(self):
+        nodes = self.new_cluster(1)
+        nodes.start_and_init()
+        nodes.create_keyspace("k")
+        asking = Terminal(self, nodes.kvctl_command("keyspace", "drop", "k", timeout=PATIENCE_S))
+        asking.expect("Type its name")
+        self.found_anew(nodes, nodes.nodes[0])
+        asking.type("k\n")
+        self.assertNotEqual(asking.process.wait(PATIENCE_S), DONE)
+        self.assert_code(DONE, nodes.kvctl_again("keyspace", "describe", "k"))
+
+    def test_status_does_not_count_a_node_of_another_cluster(self):
+        nodes = self.new_cluster(3)
+        nodes.start_and_init()
+        self.found_anew(nodes, nodes.nodes[0])  # it is node 1 of both
+        status = nodes.kvctl_again("status", endpoints=[nodes.nodes[1]], output="table")
+        self.assertIn("node 1 of another cluster answers at this address", status.output)
 
 
 if __name__ == "__main__":

@@ -303,6 +303,11 @@ std::string Router::cluster_id() const {
   return cluster_id_;
 }
 
+uint64_t Router::cluster() const {
+  MutexLock lock(&mutex_);
+  return cluster_;
+}
+
 void Router::AddKeyspace(const kv::v1::Keyspace& keyspace) {
   MutexLock lock(&mutex_);
   keyspaces_.Add(keyspace, epoch_);

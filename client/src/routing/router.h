@@ -111,6 +111,8 @@ class Router {
   [[nodiscard]] std::vector<std::string> EndpointsOutside(
       const kv::v1::GetClusterStateResponse& state, MonotonicTime now) const;
   [[nodiscard]] std::string cluster_id() const;
+  // The same as RequestHeader.cluster has it; 0 before the first state.
+  [[nodiscard]] uint64_t cluster() const;
   // A keyspace created or dropped by this client, before the state that says so arrives.
   void AddKeyspace(const kv::v1::Keyspace& keyspace);
   // `asked_at` is epoch() when the drop was requested. A newer keyspace of that name is kept.

@@ -78,6 +78,10 @@ class GrpcCall : public GrpcEvent {
   void set_owner(GrpcCalls* owner) { owner_ = owner; }
   // Before Begin: leaves half of the time for another node if this one does not connect.
   void ShareTime() { shares_time_ = true; }
+  // Before Begin.
+  void AddMetadata(const std::string& name, const std::string& value) {
+    context_.AddMetadata(name, value);
+  }
 
   // Sends the request, or waits for the channel to connect. Returns true if an event is pending.
   // Otherwise nothing was sent, and *failure says why.

@@ -4,6 +4,8 @@
 
 #include <algorithm>
 #include <chrono>
+#include <cstdint>
+#include <functional>
 #include <map>
 #include <string>
 #include <type_traits>
@@ -17,6 +19,8 @@
 #include "common/api_limits.h"
 #include "common/mutex.h"
 #include "common/tls/grpc_dial.h"
+#include "fmt/format.h"
+#include "proto/admin_methods.h"
 #include "proto/key_value_methods.h"
 #include "proto/regions.h"
 
@@ -88,6 +92,12 @@ bool IsQuorumWrite(const Request& request) {
   }
 }
 
+// These are how a client finds out which cluster is at an address, so any cluster may answer them.
+template <class Request>
+constexpr bool kAsksForCluster = std::is_same_v<Request, kv::v1::GetClusterStateRequest> ||
+                                 std::is_same_v<Request, kv::v1::GetNodeStatusRequest> ||
+                                 std::is_same_v<Request, kv::v1::InitRequest>;
+
 class Impl final : public GrpcTransport {
  public:
   Impl(const Clock* clock, Executor* poller, const TlsPaths& tls, const std::string& token_file,
@@ -114,6 +124,7 @@ class Impl final : public GrpcTransport {
     }
   }
   void Reconnect(const std::string& address) override;
+  void TieAdminCalls(const std::function<uint64_t()>& cluster) override { cluster_ = cluster; }
   void Shutdown() override;
 
  private:
@@ -140,6 +151,11 @@ class Impl final : public GrpcTransport {
                                                                    request, std::move(done));
     if (IsQuorumWrite(request)) {  // it can go elsewhere only while it is known to be unsent
       call->ShareTime();
+    }
+    if constexpr (kMethodOf<Request>.is_admin() && !kAsksForCluster<Request>) {
+      if (const uint64_t cluster = cluster_(); cluster != 0) {
+        call->AddMetadata(kClusterMetadata, fmt::format("{:016x}", cluster));
+      }
     }
     calls_.Run(std::move(call));
   }
@@ -177,6 +193,7 @@ class Impl final : public GrpcTransport {
   const Clock* const clock_;
   TokenFile token_;
   const std::string region_;
+  std::function<uint64_t()> cluster_ = [] { return uint64_t{0}; };
   const GrpcDial dial_;
   ConnectionProbes probes_;
   grpc::CompletionQueue queue_;

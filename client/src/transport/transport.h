@@ -3,6 +3,8 @@
 #ifndef CLIENT_SRC_TRANSPORT_TRANSPORT_H_
 #define CLIENT_SRC_TRANSPORT_TRANSPORT_H_
 
+#include <cstdint>
+#include <functional>
 #include <memory>
 #include <string>
 #include <tuple>
@@ -43,6 +45,9 @@ class Transport {
   // The connections to `address` may lead to another node than the one meant. Later calls resolve
   // the name again and use new connections; calls under way continue.
   virtual void Reconnect(const std::string& /*address*/) {}
+  // Makes admin calls name their cluster, as the header of a data request does. `cluster` returns
+  // 0 while that is unknown, and runs on any thread. Call this before the first request.
+  virtual void TieAdminCalls(const std::function<uint64_t()>& /*cluster*/) {}
 
   template <class Request>
   void Call(const std::string& address, const Request& request, MonotonicTime deadline,

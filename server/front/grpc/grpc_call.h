@@ -34,6 +34,8 @@ struct GrpcCallEnvironment {
 template <class Request, class Response>
 struct GrpcUnaryMethod : GrpcMethod {
   std::function<void(const CallContext&, const Request&, Reply<Response>)> serve;
+  // If it is set, its error refuses the call.
+  std::function<absl::Status(const grpc::ServerContext&)> check;
 };
 
 // One unary call on the completion queue. It deletes itself once the service has no more use for
@@ -116,6 +118,9 @@ class GrpcUnaryCall final : public GrpcIncomingCall,
 
   void Dispatch(MonotonicTime arrived, absl::Status refusal) {
     encoded_.Clear();
+    if (refusal.ok() && method_->check != nullptr) {
+      refusal = method_->check(server_context_);
+    }
     if (refusal.ok() && method_->entry.kind == RequestKind::kRead) {  // most are answered at once
       environment_.corks->BeforeAnswer(caller_->address());
     }

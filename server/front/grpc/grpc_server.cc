@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <functional>
 #include <optional>
 #include <tuple>
 #include <type_traits>
@@ -15,6 +16,7 @@
 #include "grpc/health/v1/health.pb.h"
 #include "kv/v1/admin.pb.h"
 #include "kv/v1/key_value.pb.h"
+#include "proto/admin_methods.h"
 #include "server/front/grpc/grpc_call.h"
 #include "server/front/grpc/grpc_pipeline_call.h"
 #include "server/front/grpc/grpc_reflection.h"
@@ -55,6 +57,14 @@ const google::protobuf::ServiceDescriptor* ServiceBeside() {
 template <class... Rows>
 std::tuple<GrpcUnaryMethod<typename Rows::RequestType, typename Rows::ResponseType>...>
 GrpcMethodsOf(const std::tuple<Rows...>& table);
+
+absl::Status CheckNamedCluster(const AdminService* admin, const grpc::ServerContext& context) {
+  const auto& metadata = context.client_metadata();
+  const auto named = metadata.find(kClusterMetadata);
+  return named == metadata.end()
+             ? absl::OkStatus()
+             : admin->CheckCluster({named->second.data(), named->second.size()});
+}
 
 class GrpcServerImpl final : public GrpcServer {
  public:
@@ -129,6 +139,9 @@ class GrpcServerImpl final : public GrpcServer {
                               Reply<Response> reply) {
       service->Call(call, request, std::move(reply));
     };
+    if constexpr (kMethodOf<Request>.is_admin()) {
+      method->check = std::bind_front(CheckNamedCluster, service);
+    }
     method->entry = entry_->MethodFor<Request>();
     if constexpr (!std::is_same_v<Request, kv::v1::ScanRequest>) {  // that is a stream
       Accept(*method, row.is_admin() ? kAcceptsPerRareMethod : options_.accepts_per_method);

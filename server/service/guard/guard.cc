@@ -7,6 +7,7 @@
 #include "fmt/format.h"
 #include "proto/error_detail.h"
 #include "server/cluster/state/access.h"
+#include "server/cluster/state/cluster_state.h"
 
 namespace quorate {
 namespace {
@@ -47,6 +48,16 @@ bool Guard::IsIdle() const {
 absl::Status Guard::CheckAccess(const ClusterView* view, const internal::v1::Caller& caller,
                                 const Need& need) const {
   return AuthorizeIfChecked(AccessIn(view), caller, need, parts_.requires_auth);
+}
+
+absl::Status Guard::CheckCluster(std::string_view named) const {
+  constexpr size_t kIdDigitsMin = 16;
+  ASSIGN_OR_RETURN(const auto view, parts_.view->ForRouting());
+  // The message lacks this node's id, because the caller may not be authenticated yet.
+  return named.size() >= kIdDigitsMin && HexId(view->state().cluster_id()).starts_with(named)
+             ? absl::OkStatus()
+             : MakeError(kv::v1::REASON_WRONG_CLUSTER, kv::v1::OUTCOME_NOT_DONE,
+                         "this node belongs to another cluster than the request is meant for");
 }
 
 bool Guard::NeedsName(const CallState& state) const {

@@ -6,6 +6,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <utility>
 
 #include "absl/status/status.h"
@@ -100,6 +101,8 @@ class Guard {
   [[nodiscard]] absl::Status CheckAccess(const ClusterView* view,
                                          const internal::v1::Caller& caller,
                                          const Need& need) const;
+  // Fails unless this node belongs to the cluster whose id begins with these 16 or more digits.
+  [[nodiscard]] absl::Status CheckCluster(std::string_view named) const;
 
  private:
   // True if this node checks the caller whatever the cluster state says.

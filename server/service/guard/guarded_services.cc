@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <string>
+#include <string_view>
 #include <type_traits>
 #include <utility>
 #include <vector>
@@ -151,6 +152,19 @@ class GuardedKeyValue final : public GuardedService<KeyValueService, KeyValueRpc
   }
 };
 
+class GuardedAdmin final : public GuardedService<AdminService, AdminRpc> {
+ public:
+  GuardedAdmin(Guard* guard, AdminService* inner)
+      : GuardedService(guard, inner, CallOrigin::kClient), checker_(guard) {}
+
+  absl::Status CheckCluster(std::string_view named) const override {
+    return checker_->CheckCluster(named);
+  }
+
+ private:
+  const Guard* const checker_;
+};
+
 // Authorizes each message when it is ready, so that none made after a revocation is sent. Quotas
 // and the audit log count the watch as one call, which ends with its first message.
 class GuardedStream final : public WatchStream {
@@ -209,8 +223,7 @@ std::unique_ptr<WatchService> Guarded(Guard* guard, WatchService* inner) {
 }
 
 std::unique_ptr<AdminService> Guarded(Guard* guard, AdminService* inner) {
-  return std::make_unique<GuardedService<AdminService, AdminRpc>>(guard, inner,
-                                                                  CallOrigin::kClient);
+  return std::make_unique<GuardedAdmin>(guard, inner);
 }
 
 }  // namespace quorate

@@ -77,14 +77,17 @@ std::string StateOf(const client::Node& node, const client::NodeStatusResult& an
 }
 
 // A new node may have taken a lost node's address. Its reply must not count for the lost one.
-void RejectWrongNode(uint64_t node_id, client::NodeStatusResult* answer) {
-  if (!answer->ok() || answer->node.node_id == node_id) {
+void RejectWrongNode(const std::string& cluster_id, uint64_t node_id,
+                     client::NodeStatusResult* answer) {
+  const bool is_foreign = !answer->node.cluster_id.empty() && answer->node.cluster_id != cluster_id;
+  if (!answer->ok() || (answer->node.node_id == node_id && !is_foreign)) {
     return;
   }
   answer->outcome = client::Outcome::kNotDone;
   answer->reason = client::Reason::kUnreachable;
   answer->status =
-      absl::UnavailableError(fmt::format("node {}{}", answer->node.node_id, kStrangerWords));
+      absl::UnavailableError(fmt::format("node {}{}{}", answer->node.node_id,
+                                         is_foreign ? " of another cluster" : "", kStrangerWords));
 }
 
 std::vector<uint64_t> PeersOfOtherHistory(const client::NodeStatus& status) {
@@ -294,7 +297,7 @@ client::Result AskNodes(ClusterLink& link, NodeStatuses* answers) {
       });
   answers->when = link.Now();
   for (size_t i = 0; i < nodes.size(); ++i) {
-    RejectWrongNode(nodes[i].id, &answers->statuses[i]);
+    RejectWrongNode(answers->state.cluster_id, nodes[i].id, &answers->statuses[i]);
   }
   return read;
 }
