@@ -59,11 +59,15 @@ ScanPage ScanNewest(ClientCore& core, const Keyspace& keyspace, const ScanRange&
     if (each.name == keyspace.name() && HasRegionalQuorums(each.policy)) {
       options->quorum = QuorumSize::kEach;
     } else if (each.name == keyspace.name()) {
-      const uint32_t replicas = each.policy.replicas;
       const Policy& older = each.change ? each.change->from : each.policy;
+      const bool may_have_hints = each.policy.on_partition == OnPartition::kSloppy ||
+                                  older.on_partition == OnPartition::kSloppy;
       const auto written = std::min(OwnersIn(each.policy.write_quorum, each.policy),
                                     OwnersIn(older.write_quorum, each.policy));
-      options->quorum = static_cast<QuorumSize>(replicas + 1 - written);
+      // With `all`, the node waits for the hints.
+      options->quorum = may_have_hints
+                            ? QuorumSize::kAll
+                            : static_cast<QuorumSize>(each.policy.replicas + 1 - written);
     }
   }
   return keyspace.Scan(range, *options);
@@ -104,9 +108,8 @@ DeletePrefixResult Keyspace::DeletePrefix(std::string_view prefix,
     }
     std::vector<std::string> keys;
     std::ranges::transform(page.entries, std::back_inserter(keys), &ScanEntry::key);
-    // With siblings, a `local` delete would miss what the scan has found in other regions.
-    const QuorumSize quorum = scan.quorum == QuorumSize::kEach ? scan.quorum : QuorumSize::kDefault;
-    const DeleteManyResult deleted = DeleteMany(keys, {.timeout = timeout, .quorum = quorum});
+    // With siblings, a delete at fewer owners would miss values that the scan has found.
+    const DeleteManyResult deleted = DeleteMany(keys, {.timeout = timeout, .quorum = scan.quorum});
     may_have_deleted |= std::ranges::any_of(
         deleted.operations, [](const Result& each) { return each.outcome != Outcome::kNotDone; });
     static_cast<Result&>(result) = page.ok() ? static_cast<const Result&>(deleted) : page;

@@ -52,7 +52,8 @@ class ManyKeysTest : public testing::Test, public Transport {
     page.set_next_page_token("\xfb\xff");
     return page;
   }
-  static kv::v1::BatchResponse Serve(const kv::v1::BatchRequest&) {
+  kv::v1::BatchResponse Serve(const kv::v1::BatchRequest& request) {
+    batch_ = request;
     kv::v1::BatchResponse response;
     response.add_results()->set_existed(true);
     return response;
@@ -60,7 +61,8 @@ class ManyKeysTest : public testing::Test, public Transport {
 
   int pages_ = 3;  // then scans are refused
   kv::v1::KeyspacePolicy policy_;
-  kv::v1::ScanRequest scan_;  // the last one
+  kv::v1::ScanRequest scan_;    // the last one
+  kv::v1::BatchRequest batch_;  // the last one
   ManualScheduler time_;
   ManualLoop loop_{&time_};
   Keyspace orders_{
@@ -93,6 +95,15 @@ TEST_F(ManyKeysTest, DeletePrefixReadsAnOwnerOfEveryWrite) {
   policy_.set_write_quorum(kv::v1::QUORUM_SIZE_TWO);
   EXPECT_EQ(orders_.DeletePrefix("k").count, 3U);
   EXPECT_EQ(scan_.header().quorum(), kv::v1::QUORUM_SIZE_FOUR);
+  EXPECT_EQ(batch_.header().quorum(), kv::v1::QUORUM_SIZE_FOUR);
+}
+
+TEST_F(ManyKeysTest, DeletePrefixAsksAllOwnersOfASloppyKeyspace) {
+  policy_.set_replication(kv::v1::REPLICATION_QUORUM);
+  policy_.set_replicas(3);
+  policy_.set_on_partition(kv::v1::ON_PARTITION_SLOPPY);
+  EXPECT_EQ(orders_.DeletePrefix("k").count, 3U);
+  EXPECT_EQ(scan_.header().quorum(), kv::v1::QUORUM_SIZE_ALL);
 }
 
 TEST_F(ManyKeysTest, APageIsWholeOrFails) {

@@ -1,13 +1,16 @@
 #include "server/quorum/coordinator.h"
 
 #include <algorithm>
+#include <atomic>
 #include <chrono>
 #include <optional>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "common/mutex.h"
 #include "common/status_macros.h"
+#include "fmt/format.h"
 #include "proto/error_detail.h"
 #include "server/exchange/request_sampler.h"
 #include "server/quorum/owner_client.h"
@@ -332,6 +335,53 @@ class PageSettling : public std::enable_shared_from_this<PageSettling> {
   std::optional<Callback<PageAnswer>> done_ ABSL_GUARDED_BY(mutex_);
 };
 
+absl::Status HintsMayBeLeft(const QuorumPartition& partition, NodeId node, bool seems_dead) {
+  kv::v1::ErrorDetail detail;
+  detail.set_reason(kv::v1::REASON_TOO_FEW_OWNERS);
+  detail.set_outcome(kv::v1::OUTCOME_NOT_DONE);
+  detail.set_known_beforehand(seems_dead);
+  return MakeError(
+      detail, fmt::format("keyspace {}, partition {}: node {} {}, so some writes may be only at "
+                          "stand-ins",
+                          partition.keyspace, partition.partition, node.value(),
+                          seems_dead ? "cannot be reached" : "has not shown that it has no hints"));
+}
+
+// Succeeds if no node has a hint in the query's range. A hint goes only once all owners have it, so
+// owners that are read afterwards have every write that was acknowledged before.
+void CheckNoHints(const QuorumContext& context, const QuorumPartition& partition, PageQuery query,
+                  MonotonicTime deadline, absl::AnyInvocable<void(absl::Status)> done) {
+  struct Check {
+    const QuorumPartition partition;
+    absl::AnyInvocable<void(absl::Status)> done;
+    std::atomic<size_t> open = partition.hint_holders.size();
+    std::atomic<bool> has_failed = false;
+  };
+  for (const NodeId node : partition.hint_holders) {
+    if (!context.owners->SeemsAlive(node)) {
+      done(HintsMayBeLeft(partition, node, /*seems_dead=*/true));
+      return;
+    }
+  }
+  query.limit = 1;
+  query.keys_only = true;
+  query.reading_max = Duration::zero();
+  const auto check = std::make_shared<Check>(partition, std::move(done));
+  for (const NodeId node : partition.hint_holders) {
+    context.owners->AskPage(
+        partition, {.replica = ReplicaId(), .node = node, .stands_in = true}, query, deadline,
+        [check, node](const absl::StatusOr<PageAnswer>& hints) {
+          if (hints.ok() && hints->entries.empty() && !hints->more) {
+            if (--check->open == 0) {
+              check->done(absl::OkStatus());
+            }
+          } else if (!check->has_failed.exchange(true)) {
+            check->done(HintsMayBeLeft(check->partition, node, /*seems_dead=*/false));
+          }
+        });
+  }
+}
+
 // One running write. Its rounds keep it alive.
 class WriteOperation : public std::enable_shared_from_this<WriteOperation> {
  public:
@@ -536,14 +586,29 @@ void Coordinator::Read(const QuorumPartition& partition, std::string key, Monoto
       ->Start();
 }
 
-void Coordinator::ReadPage(const QuorumPartition& partition, PageQuery query,
-                           MonotonicTime deadline, Callback<PageAnswer> done) {
-  PageRead::Run(context_, partition, std::move(query), deadline, std::move(done),
-                [context = context_, deadline](UnsettledPage page, Callback<PageAnswer> settled) {
-                  std::make_shared<PageSettling>(context, std::move(page), deadline,
-                                                 std::move(settled))
-                      ->Start();
-                });
+void Coordinator::ReadPage(QuorumPartition partition, PageQuery query, MonotonicTime deadline,
+                           Callback<PageAnswer> done) {
+  if (!partition.hint_holders.empty()) {
+    (void)Renew(*context_, &partition);  // stand-ins refuse an older placement
+  }
+  auto read = [context = context_, partition, query, deadline,
+               done = std::move(done)](absl::Status checked) mutable {
+    if (!checked.ok()) {
+      done(std::move(checked));
+      return;
+    }
+    PageRead::Run(context, std::move(partition), std::move(query), deadline, std::move(done),
+                  [context, deadline](UnsettledPage page, Callback<PageAnswer> settled) {
+                    std::make_shared<PageSettling>(context, std::move(page), deadline,
+                                                   std::move(settled))
+                        ->Start();
+                  });
+  };
+  if (partition.hint_holders.empty()) {
+    read(absl::OkStatus());
+  } else {
+    CheckNoHints(*context_, partition, std::move(query), deadline, std::move(read));
+  }
 }
 
 void Coordinator::Write(QuorumPartition partition, QuorumValue value, MonotonicTime deadline,

@@ -60,8 +60,9 @@ class Coordinator {
   void Read(const QuorumPartition& partition, std::string key, MonotonicTime deadline,
             Callback<QuorumRead> done);
   // Reads a page in key order. Each value is the newest that `read_quorum` owners had at some
-  // moment during the call (page_read.h). In atomic mode it is written back as by Read.
-  void ReadPage(const QuorumPartition& partition, PageQuery query, MonotonicTime deadline,
+  // moment during the call (page_read.h). In atomic mode it is written back as by Read. It fails
+  // unless each of the partition's `hint_holders` shows that it has no hint in the range.
+  void ReadPage(QuorumPartition partition, PageQuery query, MonotonicTime deadline,
                 Callback<PageAnswer> done);
   void Write(QuorumPartition partition, QuorumValue value, MonotonicTime deadline,
              Callback<QuorumWrite> done);

@@ -508,6 +508,35 @@ TEST_F(SloppyPartitionTest, WhereAllRefuseForGoodNobodyWaits) {
   EXPECT_LT(time_.Now() - begun, seconds(1));
 }
 
+TEST_F(SloppyPartitionTest, AScanThatMustSeeAllWritesReadsOwnersOnlyOnceNoNodeHasAHint) {
+  partition_.hint_holders = {NodeId(4), NodeId(5)};
+  absl::StatusOr<PageAnswer> hints = PageAnswer();
+  hints->entries.emplace_back().set_key("k");
+  int owners_asked = 0;
+  context_.ask_page = [&](const QuorumPartition&, const QuorumPartition::Owner& owner,
+                          const PageQuery&, MonotonicTime, Callback<PageAnswer> done) {
+    owners_asked += owner.stands_in ? 0 : 1;
+    done(owner.node == NodeId(5) ? hints : PageAnswer());
+  };
+  const auto scan = [this] {
+    std::optional<absl::Status> status;
+    coordinator_.ReadPage(partition_, {.begin = "", .end = "", .limit = 10, .bytes_max = 1000},
+                          time_.Now() + seconds(2),
+                          [&](const absl::StatusOr<PageAnswer>& page) { status = page.status(); });
+    time_.RunUntil([&] { return status.has_value(); });
+    return status.value();
+  };
+  EXPECT_THAT(std::string(scan().message()), HasSubstr("node 5 has not shown"));
+  hints = absl::DeadlineExceededError("silence");
+  EXPECT_EQ(ReasonOf(scan()), kv::v1::REASON_TOO_FEW_OWNERS);
+  hints = PageAnswer();
+  OwnerOn(5).alive = false;
+  EXPECT_THAT(std::string(scan().message()), HasSubstr("node 5 cannot be reached"));
+  EXPECT_EQ(owners_asked, 0);
+  OwnerOn(5).alive = true;
+  EXPECT_TRUE(scan().ok());
+}
+
 // Owner 3 leaves and node 4 comes: both sets have nodes 1 and 2.
 class MovingPartitionTest : public CoordinatorTest {
  protected:

@@ -25,6 +25,7 @@ struct QuorumAsked {
   kv::v1::QuorumSize size = kv::v1::QUORUM_SIZE_UNSPECIFIED;  // can only raise the policy's
   std::string region{};                                       // the client's; may be empty
   bool writes = false;
+  bool scans = false;  // for a client
 };
 
 // A partition's placement and policy, as of one version of the cluster state.
@@ -74,6 +75,8 @@ struct QuorumPartition {
   bool up_to_date = false;
   // Other nodes stand in for owners that cannot be reached.
   bool sloppy = false;
+  // For a scan that must see every acknowledged write: the nodes that may have hints.
+  std::vector<NodeId> hint_holders{};
   // All concurrently written values are kept (sibling_set.h).
   bool siblings = false;
   // The default for writes without a ttl.

@@ -104,6 +104,17 @@ void CountByRegion(const ClusterView& view, const kv::v1::KeyspacePolicy& policy
   partition->read_quorum = partition->write_quorum = quorum;
 }
 
+// Owners and drained nodes count too, since they may have been stand-ins before a move.
+std::vector<NodeId> HintHoldersOf(const ClusterView& view, const kv::v1::KeyspacePolicy& policy) {
+  std::vector<NodeId> nodes;
+  for (const internal::v1::NodeRecord& record : view.state().nodes()) {
+    if (!record.node().removed() && AllowsRegion(policy, RegionOfZone(record.node().zone()))) {
+      nodes.emplace_back(record.node().node_id());
+    }
+  }
+  return nodes;
+}
+
 }  // namespace
 
 QuorumPartition QuorumPartitionIn(const ClusterView& view, const kv::v1::Keyspace& keyspace,
@@ -140,6 +151,11 @@ QuorumPartition QuorumPartitionIn(const ClusterView& view, const kv::v1::Keyspac
         asked.size == kv::v1::QUORUM_SIZE_UNSPECIFIED ? 0 : OwnersIn(asked.size, policy.replicas());
     partition.read_quorum = std::max(more, OwnersIn(policy.read_quorum(), policy.replicas()));
     partition.write_quorum = std::max(more, OwnersIn(policy.write_quorum(), policy.replicas()));
+  }
+  if (asked.scans && asked.size == kv::v1::QUORUM_SIZE_ALL &&
+      (IsSloppy(policy) || IsSloppy(keyspace.change().from()))) {
+    partition.sloppy = false;
+    partition.hint_holders = HintHoldersOf(view, policy);
   }
   partition.up_to_date = MeetsAll(partition.read_quorum, policy) &&
                          (!changing || (MeetsAll(partition.read_quorum, keyspace.change().from()) &&

@@ -464,7 +464,7 @@ void NodeKeyValueService::Handle(const CallContext& call, const kv::v1::ScanRequ
     served_by = kv::v1::SERVED_BY_QUORUM_READ;
     for (const kv::v1::PartitionPlacement* placement : plan->partitions) {
       auto partition =
-          QuorumPartitionOf(*admitted, *placement, request.header().quorum(), Use::kRead);
+          QuorumPartitionOf(*admitted, *placement, request.header().quorum(), Use::kScan);
       if (!partition.ok()) {
         reply(partition.status());
         return;

@@ -25,7 +25,7 @@ class NodeKeyValueService final : public KeyValueService {
   void Dispatch(const CallContext& call, const KeyValueRpc& rpc) override;
 
  private:
-  enum class Use : uint8_t { kRead, kWrite, kBlindDelete };
+  enum class Use : uint8_t { kRead, kScan, kWrite, kBlindDelete };
 
   // An admitted request's destination and deadline.
   struct Admitted {

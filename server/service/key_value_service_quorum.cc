@@ -93,11 +93,12 @@ absl::StatusOr<QuorumPartition> NodeKeyValueService::QuorumPartitionOf(
                                                      admitted.keyspace->name(), replicas, owners));
   }
   // A delete without a context removes the siblings that a read would show.
-  const bool reads = use == Use::kRead || (use == Use::kBlindDelete && KeepsSiblings(policy) &&
-                                           policy.read_quorum() == kv::v1::QUORUM_SIZE_EACH);
-  QuorumPartition partition =
-      QuorumPartitionIn(*admitted.view, *admitted.keyspace, placement,
-                        {.size = asked, .region = admitted.region, .writes = !reads});
+  const bool reads = use == Use::kRead || use == Use::kScan ||
+                     (use == Use::kBlindDelete && KeepsSiblings(policy) &&
+                      policy.read_quorum() == kv::v1::QUORUM_SIZE_EACH);
+  QuorumPartition partition = QuorumPartitionIn(
+      *admitted.view, *admitted.keyspace, placement,
+      {.size = asked, .region = admitted.region, .writes = !reads, .scans = use == Use::kScan});
   if (!partition.region.empty() && !admitted.region.empty() &&
       partition.region != admitted.region) {
     RETURN_IF_ERROR(CheckRegionExists(*admitted.view, *admitted.keyspace, admitted.region));

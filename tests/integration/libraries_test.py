@@ -267,6 +267,29 @@ class FaultTest(LibraryTest):
                 expect(driver, "k", command, {"outcome": "unknown"})
                 self.assertEqual(sum(name != "GetClusterState" for name, _ in sent), 1, driver.library)
 
+    def test_delete_prefix_fails_while_a_stand_in_may_have_a_key(self):
+        self.start_cluster(3, relayed=False)
+        nodes = self.nodes
+        nodes.create_keyspace("k", "--replication", "quorum", "--on-partition", "sloppy", "--partitions", "1",
+                              replicas=1)
+        self.assert_code(0, nodes.kvctl_again("health", "--wait", f"{PATIENCE_S}s"))
+        address = {each["id"]: each["address"] for each in nodes.status()["nodes"]}
+        owner_id, = nodes.kvctl_again("locate", "k", "a").json()["nodes"]
+        owner, *others = sorted(nodes.nodes, key=lambda node: node.address != address[owner_id])
+        owner.stop()
+        written = nodes.kvctl_again("put", "k", "a", "v", "--receipt", endpoints=others)
+        stand_in, = (node for node in others if node.address == address[written.json()["receipt"]["stand_ins"][0]])
+        stand_in.stop()
+        owner.start()
+        owner.wait_ready()
+        delete = {"do": "delete_prefix", "prefix": "a"}
+        for driver in self.start_drivers(endpoints=owner.address, timeout_ms=2000):
+            expect(driver, "k", delete, {"outcome": "not-done"})
+        stand_in.start()
+        driver = self.start_drivers(endpoints=owner.address)[1]
+        expect(driver, "k", delete, {"count": 1})
+        expect(driver, "k", one("get", "a"), {"value": None})
+
     def test_a_keyspace_that_became_a_quorum_keyspace_gets_no_repeats(self):
         self.start_cluster(1)
         self.nodes.create_keyspace("k")

@@ -115,7 +115,8 @@ class Keyspace {
   // Deletes the keys with this prefix, which must not be empty, a page at a time. `timeout` is for
   // each request. It is not atomic, and keys written meanwhile may stay. A failure is kUnknown once
   // a key may have been deleted; calling again is safe. It ignores the keyspace's read mode, and in
-  // a quorum keyspace it reads enough owners to overlap write_quorum.
+  // a quorum keyspace it reads enough owners to overlap write_quorum. A sloppy one needs all nodes,
+  // and waits for their hints.
   [[nodiscard]] DeletePrefixResult DeletePrefix(
       std::string_view prefix, std::chrono::nanoseconds timeout = kDefaultTimeout) const;
 

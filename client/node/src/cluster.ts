@@ -27,8 +27,8 @@ export interface RequestId {
 export interface KeyspaceInfo {
   isQuorum: boolean;
   isCache: boolean;
-  /** The owners that a read needs to see every acknowledged write, if its read quorum has too few. */
-  freshQuorum: number | "each" | undefined;
+  /** The owners that a read needs to see every acknowledged write. With "all", a scan also waits for hints. */
+  freshQuorum: number | "each" | "all";
   routesByTag: boolean;
   policyEpoch: Long;
 }
@@ -200,11 +200,12 @@ export class Cluster {
 
   remember({ name, policy, policy_epoch, change }: KeyspaceState): void {
     const [isQuorum, routesByTag] = [policy.replication === REPLICATION_QUORUM, policy.routing !== ROUTING_WHOLE];
-    const { read_quorum, write_quorum, replicas } = policy;
-    const written = [write_quorum, (change?.from ?? policy).write_quorum].map((each) => ownersIn(each, replicas));
-    const needed = replicas + 1 - Math.min(...written);
+    const { write_quorum, replicas } = policy;
+    const policies = [policy, change?.from ?? policy];
+    const written = Math.min(...policies.map((each) => ownersIn(each.write_quorum, replicas)));
+    const mayHaveHints = policies.some((each) => words("OnPartition").get(each.on_partition) === "sloppy");
     const isRegional = ["local", "each"].includes(words("QuorumSize").get(write_quorum) ?? "");
-    const freshQuorum = isRegional ? "each" : needed > ownersIn(read_quorum, replicas) ? needed : undefined;
+    const freshQuorum = isRegional ? "each" : mayHaveHints ? "all" : replicas + 1 - written;
     const isCache = Boolean(policy.evict);
     this.keyspaces.set(name, { isQuorum, isCache, freshQuorum, routesByTag, policyEpoch: policy_epoch });
   }

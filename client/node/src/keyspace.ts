@@ -231,8 +231,9 @@ export class Keyspace {
     const range = { prefix: toBytes("prefix", prefix), keysOnly: true, limit: OPERATIONS_MAX };
     if (range.prefix.length === 0) throw new RangeError("prefix must not be empty");
     const fresh = await this.#withFreshReads(this.#signal(options));
-    // With siblings, a "local" delete would miss what the scan has found in other regions.
-    const deleter = fresh.#options.quorum === "each" ? fresh : this;
+    // With siblings, a delete at fewer owners would miss values that the scan has found.
+    const own = this.#options.quorum === "quorum" ? 0 : Number(this.#writeHeader.quorum ?? 0);
+    const deleter = own < Number(fresh.#writeHeader.quorum ?? 0) ? fresh : this;
     let [count, hasDeleted] = [0, false];
     try {
       for (let cursor: string | null = ""; cursor !== null;) {

@@ -83,7 +83,7 @@ export interface PipelineResponse {
 }
 export interface KeyspaceState {
   name: string;
-  policy: Record<"replication" | "routing" | "replicas" | "read_quorum" | "write_quorum" | "evict", number>;
+  policy: Record<"replication" | "routing" | "replicas" | "write_quorum" | "on_partition" | "evict", number>;
   policy_epoch: Long;
   change?: { from?: KeyspaceState["policy"] | null } | null;
 }

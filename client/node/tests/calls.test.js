@@ -99,14 +99,16 @@ testKeys("deletePrefix reads nothing stale", async (keys, client, context) => {
   const header = () => mock.calls.findLast((call) => call.arguments[0].path.endsWith("/Scan")).arguments[1].header;
   await keys.withOptions({ read: "any" }).deletePrefix("p");
   assert.equal(header().read_mode, numberOf("ReadMode", "read", "linearizable"));
-  for (const [readQuorum, asked] of [
-    ["one", 2],
-    ["quorum", undefined],
+  const batchHeader = () => mock.calls.findLast((call) => call.arguments[0].path.endsWith("/Batch")).arguments[1].header;
+  for (const [policy, asked] of [
+    [{ readQuorum: "one" }, 2],
+    [{ onPartition: "sloppy" }, numberOf("QuorumSize", "quorum", "all")],
   ]) {
-    const name = `node-reads-${readQuorum}`;
-    await client.createKeyspace(name, { replication: "quorum", partitions: 1, readQuorum });
+    const name = `node-reads-${asked}`;
+    await client.createKeyspace(name, { replication: "quorum", partitions: 1, ...policy });
+    await client.keyspace(name).put("p", "v");
     await client.keyspace(name).deletePrefix("p");
-    assert.equal(header().quorum, asked);
+    assert.deepEqual([header().quorum, batchHeader().quorum], [asked, asked]);
     await client.dropKeyspace(name);
   }
 });

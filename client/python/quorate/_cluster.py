@@ -51,6 +51,8 @@ def _fresh_read(policy: Any, older: Any) -> dict[str, int]:
         return {"read_mode": number_of("ReadMode", "read", "linearizable")}
     if words("QuorumSize").get(policy.write_quorum) in ("local", "each"):
         return {"quorum": number_of("QuorumSize", "quorum", "each")}
+    if number_of("OnPartition", "on_partition", "sloppy") in (policy.on_partition, older.on_partition):
+        return {"quorum": number_of("QuorumSize", "quorum", "all")}  # the node then waits for the hints
     named = {"all": policy.replicas, "quorum": policy.replicas // 2 + 1}
     written = min(named.get(words("QuorumSize").get(each, "quorum"), each)
                   for each in (policy.write_quorum, older.write_quorum or policy.write_quorum))

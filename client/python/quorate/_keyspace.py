@@ -151,9 +151,10 @@ class Keyspace:
         check_process = process_guard()
         info = await keyspace_info(self._cluster, self.name, self._timeout, fresh=True)
         scan = Scan(self._cluster, self.name, info.fresh_read, range_of(prefix=prefix) | {"keys_only": True})
-        # With siblings, a "local" delete would miss what the scan has found in other regions.
-        is_regional = info.fresh_read == {"quorum": number_of("QuorumSize", "quorum", "each")}
-        deleter = self.with_options(quorum="each") if is_regional else self
+        # With siblings, a delete at fewer owners would miss values that the scan has found.
+        own, deleter = self._write_header.get("quorum", 0), copy.copy(self)
+        if info.is_quorum and (own < info.fresh_read["quorum"] or own == number_of("QuorumSize", "quorum", "quorum")):
+            deleter._write_header = info.fresh_read
         count, has_deleted = 0, False
         try:
             while not scan.has_ended:

@@ -18,6 +18,7 @@ from quorate._cluster import _fresh_read
 from quorate._connection import Connection
 from quorate._environment import with_environment
 from quorate._failure import Failure
+from quorate._messages import number_of
 
 
 def losing_batch(number):
@@ -100,6 +101,16 @@ class EverydayTest(KeyspaceTest):
         for *writes, owners in (("one", "all", 3), ("all", "quorum", 2), ("all", "all", 1)):
             policies = [_policy(dict(replication="quorum", replicas=3, write_quorum=each)) for each in writes]
             self.assertEqual(_fresh_read(*policies), {"quorum": owners})
+
+    def test_delete_prefix_deletes_at_the_owners_that_it_has_read(self):
+        name = self.keys.name + "-sloppy"
+        self.client.create_keyspace(name, replicas=1, partitions=1, replication="quorum", on_partition="sloppy")
+        self.client.keyspace(name).put("k", "v")
+        with mock.patch.object(Connection, "call", autospec=True, side_effect=Connection.call) as call:
+            self.assertEqual(self.client.keyspace(name).delete_prefix("k"), 1)
+        asked = {each.args[1]: each.args[2]["header"].get("quorum") for each in call.call_args_list
+                 if each.args[1].startswith("KeyValue.")}
+        self.assertEqual(asked, dict.fromkeys(["KeyValue.Scan", "KeyValue.Batch"], number_of("QuorumSize", "", "all")))
 
     def test_an_invalid_part_ends_its_batch(self):
         with self.assertRaisesRegex(quorate.BatchError, r"operations\[1500\]") as raised:
