@@ -429,10 +429,42 @@ class WriteOperation : public std::enable_shared_from_this<WriteOperation> {
             }
             return;
           }
-          const OwnerReply& newest = *Newest(replies);
-          self->answer_.existed = IsThere(newest, WallMicrosOf(*self->context_));
-          self->Send(newest.version.stamp());
+          self->OnVersions(replies);
         });
+  }
+
+  // A deletion reports what a get would find. Its tombstone takes the place of the write-back.
+  void OnVersions(const OwnerReplies& replies) {
+    const OwnerReply& newest = *Newest(replies);
+    const uint64_t stamp = newest.version.stamp();
+    const uint64_t expiry_us = newest.answer->expiry_us();
+    if (!value_.deleted || !partition_.settles_expiry || expiry_us == 0 ||
+        newest.answer->deleted()) {
+      answer_.existed = IsThere(newest, WallMicrosOf(*context_));
+    } else if (JudgeExpiry(replies) == ExpiryVerdict::kLives &&
+               !IsPurgeable({.stamp = stamp, .deleted = false, .expiry_us = expiry_us},
+                            partition_.purged)) {
+      answer_.existed = true;
+    } else {
+      SettleAndSend(stamp);
+      return;
+    }
+    Send(stamp);
+  }
+
+  // Lets a read decide whether the value has expired.
+  void SettleAndSend(uint64_t seen) {
+    std::make_shared<ReadOperation>(
+        context_, partition_, value_.key, deadline_,
+        [self = shared_from_this(), seen](const absl::StatusOr<QuorumRead>& read) {
+          if (!read.ok()) {
+            self->done_(read.status());
+            return;
+          }
+          self->answer_.existed = read->found;
+          self->Send(std::max(seen, read->version.stamp()));
+        })
+        ->Start();
   }
 
   [[nodiscard]] uint64_t TtlMs() const {

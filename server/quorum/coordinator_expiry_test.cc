@@ -77,6 +77,35 @@ TEST_F(CoordinatorTest, OneFastClockExpiresNothingInAtomicMode) {
   EXPECT_EQ(ValueOn(1), "v");
 }
 
+TEST_F(CoordinatorTest, AnAtomicDeleteJudgesExpiryByTheOwnersClocksAsAGetDoes) {
+  partition_.atomic = partition_.settles_expiry = true;
+  partition_.ttl_ms = 60'000;
+  const auto existed = [this](WallMicros first, WallMicros second, WallMicros third) {
+    OwnerOn(1).clock_ahead = OwnerOn(2).clock_ahead = OwnerOn(3).clock_ahead = 0;
+    EXPECT_TRUE(Write("v").ok());
+    time_.RunFor(std::chrono::seconds(59));
+    OwnerOn(1).clock_ahead = first;
+    OwnerOn(2).clock_ahead = second;
+    OwnerOn(3).clock_ahead = third;
+    const bool reported = Write("").value().existed;
+    EXPECT_FALSE(Read()->found);
+    return reported;
+  };
+  EXPECT_TRUE(existed(0, 0, 0));
+  EXPECT_TRUE(existed(0, kHourAheadUs, 0));
+  EXPECT_FALSE(existed(0, kHourAheadUs, kHourAheadUs));
+}
+
+TEST_F(CoordinatorTest, AnAtomicDeleteFindsAValueThatOnlyItsCoordinatorsClockHasExpired) {
+  partition_.atomic = partition_.settles_expiry = true;
+  partition_.ttl_ms = 1000;
+  ASSERT_TRUE(Write("v").ok());
+  time_.RunFor(milliseconds(1100));
+  OwnerOn(2).clock_ahead = OwnerOn(3).clock_ahead = -500'000;
+  ASSERT_TRUE(Read()->found);
+  EXPECT_TRUE(Write("").value().existed);
+}
+
 TEST_F(CoordinatorTest, AnAtomicScanWritesBackValuesDeletionsAndExpiries) {
   partition_.atomic = partition_.settles_expiry = true;
   const std::string older = Version::Make(1, 10).ToBytes();

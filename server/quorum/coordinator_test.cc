@@ -120,6 +120,26 @@ TEST_F(CoordinatorTest, AtomicWritesFollowWhatIsStoredWhateverTheClocksSay) {
   EXPECT_FALSE(Write("")->existed);
 }
 
+// Method: one owner stores an atomic delete, and the others refuse it for a newer placement.
+// Oracle: it goes on there, and does not take its own tombstone for the key's state.
+TEST_F(CoordinatorTest, AnAtomicDeleteThatIsSentAgainReportsWhatItFoundFirst) {
+  partition_.atomic = true;
+  ASSERT_TRUE(Write("v1").ok());
+  time_.RunFor(milliseconds(10));
+  context_.ask = [this](NodeId node, internal::v1::OwnerRequest request, MonotonicTime until,
+                        Callback<internal::v1::OwnerAnswer> done) {
+    owners_[node].refuses =
+        node != NodeId(1) && request.has_merge() && request.placement_epoch() == 1;
+    Ask(node, std::move(request), until, std::move(done));
+  };
+  context_.renewed = [](QuorumPartition partition) {
+    return std::exchange(partition.placement_epoch, 2) == 1 ? std::optional(partition)
+                                                            : std::nullopt;
+  };
+  EXPECT_TRUE(Write("").value().existed);
+  EXPECT_FALSE(Write("").value().existed);
+}
+
 // Method: between the two rounds of an atomic write the owners get a newer value. Oracle: the write
 // is done all the same, as one that came before that value. A second version would put it above a
 // value that others may have read by then.
