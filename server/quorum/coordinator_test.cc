@@ -615,6 +615,35 @@ TEST_F(CoordinatorTest, WhatIsStillUnderWayWhenOthersRefuseIsUnknown) {
   EXPECT_EQ(ValueOn(1), "v2");
 }
 
+// Method: the owners are fenced, and the coordinator learns of the cutover before or while it sends
+// a write. Oracle: not done, so that it can be retried, unless an owner has it or has not answered.
+TEST_F(CoordinatorTest, AWriteThatAllOwnersRefuseAtACutoverIsNotDone) {
+  ASSERT_TRUE(Write("v1").ok());
+  time_.RunFor(milliseconds(10));
+  MonotonicTime cutover;
+  context_.renewed = [&](QuorumPartition partition) {
+    partition.gone = true;
+    return time_.Now() >= cutover ? std::optional(partition) : std::nullopt;
+  };
+  const auto outcome = [&](Duration until_cutover) {
+    cutover = time_.Now() + until_cutover;
+    const absl::Status status = Write("v2", seconds(10)).status();
+    EXPECT_EQ(ReasonOf(status), kv::v1::REASON_NO_LEADER) << status;
+    EXPECT_LT(time_.Now() - cutover, seconds(2));
+    return OutcomeOf(status);
+  };
+  OwnerOn(1).refuses = OwnerOn(2).refuses = OwnerOn(3).refuses = true;
+  OwnerOn(3).way = milliseconds(40);
+  for (int millis = 0; millis < 1000; millis += 30) {
+    EXPECT_EQ(outcome(milliseconds(millis)), kv::v1::OUTCOME_NOT_DONE) << millis;
+  }
+  OwnerOn(3).refuses = false;
+  EXPECT_EQ(outcome(Duration::zero()), kv::v1::OUTCOME_UNKNOWN);
+  EXPECT_EQ(ValueOn(3), "v2");
+  OwnerOn(3).silent = true;
+  EXPECT_EQ(outcome(Duration::zero()), kv::v1::OUTCOME_UNKNOWN);
+}
+
 // Method: a write was stored below an earlier one and is sent again above it, when the owners
 // refuse that; the partition is placed otherwise by now, purged up to later stamps, and has too few
 // owners. Oracle: unknown, since the first version is there.

@@ -366,6 +366,7 @@ void OwnerRound::OnAnswer(size_t index, absl::StatusOr<OwnerAnswer> answer) {
   bool served = false;
   bool enough = false;
   bool hopeless = false;
+  bool is_outdated = false;
   std::optional<Duration> again;
   {
     const MutexLock lock(&mutex_);
@@ -373,8 +374,15 @@ void OwnerRound::OnAnswer(size_t index, absl::StatusOr<OwnerAnswer> answer) {
       return;
     }
     again = RecordAnswer(index, std::move(answer));
-    progress_[index].open = again.has_value();
     served = replies_[index].answer.has_value();
+    // The owner may have refused because the placement changed. If this node knows the new one, the
+    // caller retries with it. A write cannot go on where the partition is gone. It waits for the
+    // open requests instead, since it is "not done" only if all of them are refused.
+    if (const auto renewed = served ? std::nullopt : context_->owners->Renewed(partition_)) {
+      is_outdated = !renewed->gone || !options_.request.has_merge();
+      again.reset();
+    }
+    progress_[index].open = again.has_value();
     enough = served && IsEnough();
     // A write that has met newer versions must not wait for owners that cannot take it.
     if (!enough && options_.request.has_merge() &&
@@ -389,9 +397,7 @@ void OwnerRound::OnAnswer(size_t index, absl::StatusOr<OwnerAnswer> answer) {
   if (served && options_.self_last && enough) {
     AskAll();  // this node has waited for another, and must not be left without the value
   }
-  // The owner may have refused because the placement changed. If this node knows the new one, the
-  // caller retries with it.
-  if (enough || hopeless || (!served && context_->owners->Renewed(partition_))) {
+  if (enough || hopeless || is_outdated) {
     Finish(enough);
     return;
   }
