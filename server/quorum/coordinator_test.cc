@@ -644,6 +644,37 @@ TEST_F(CoordinatorTest, AWriteThatAllOwnersRefuseAtACutoverIsNotDone) {
   EXPECT_EQ(outcome(Duration::zero()), kv::v1::OUTCOME_UNKNOWN);
 }
 
+// Method: a write's first version reaches owner 3, where reads may have seen it. The owners refuse
+// the second, because the keyspace has become atomic. Oracle: unknown, and nothing more is sent.
+TEST_F(CoordinatorTest, ARestampedWriteDoesNotGoOnUnderAnAtomicPolicy) {
+  OwnerOn(3).silent = true;
+  ASSERT_TRUE(Write("v1").ok());
+  OwnerOn(3).silent = false;
+  time_.wall_offset_us -= kHour;
+  int sent_when_atomic = 0;
+  context_.ask = [&](NodeId node, internal::v1::OwnerRequest request, MonotonicTime until,
+                     Callback<internal::v1::OwnerAnswer> done) {
+    sent_when_atomic += request.placement_epoch() == 2 ? 1 : 0;
+    if (request.placement_epoch() == 2 || request.merge().earlier().empty()) {
+      Ask(node, std::move(request), until, std::move(done));
+      return;
+    }
+    internal::v1::OwnerAnswer refusal;
+    refusal.set_code(static_cast<int>(absl::StatusCode::kFailedPrecondition));
+    done(std::move(refusal));
+  };
+  context_.renewed = [](QuorumPartition partition) {
+    partition.atomic = partition.linearizable = true;
+    return std::exchange(partition.placement_epoch, 2) == 1 ? std::optional(partition)
+                                                            : std::nullopt;
+  };
+  EXPECT_EQ(OutcomeOf(Write("v2").status()), kv::v1::OUTCOME_UNKNOWN);
+  time_.RunFor(seconds(1));
+  EXPECT_EQ(sent_when_atomic, 0);
+  EXPECT_EQ(ValueOn(3), "v2");
+  EXPECT_EQ(ValueOn(1) + ValueOn(2), "v1v1");
+}
+
 // Method: a write was stored below an earlier one and is sent again above it, when the owners
 // refuse that; the partition is placed otherwise by now, purged up to later stamps, and has too few
 // owners. Oracle: unknown, since the first version is there.
