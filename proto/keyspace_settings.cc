@@ -53,7 +53,8 @@ constexpr KeyspaceSetting kSettings[] = {
      .syntax = Syntax::kSwitch,
      .alter = Alter::kHigherValue,
      .only = kv::v1::REPLICATION_QUORUM,
-     .otherwise = kRaftIsAtomic},
+     .otherwise = kRaftIsAtomic,
+     .was_plain_field = true},
     {.name = "on_partition",
      .flag = "--on-partition",
      .help = "if too few replicas are reachable, strict refuses and sloppy uses other nodes",
@@ -198,6 +199,10 @@ uint64_t KeyspaceSetting::GetOrDefault(const KeyspacePolicy& policy) const {
   return value == 0 ? default_value : value;
 }
 
+bool KeyspaceSetting::IsGivenIn(const KeyspacePolicy& policy) const {
+  return KeyspacePolicy::GetReflection()->HasField(policy, FieldOf(*this));
+}
+
 void KeyspaceSetting::Set(uint64_t value, KeyspacePolicy* policy) const {
   const auto* fields = KeyspacePolicy::GetReflection();
   switch (const FieldDescriptor* field = FieldOf(*this); field->cpp_type()) {
@@ -213,8 +218,7 @@ void KeyspaceSetting::Set(uint64_t value, KeyspacePolicy* policy) const {
 }
 
 bool KeyspaceSetting::IsOptional() const {
-  // Clients of 0.4.0 leave `atomic` out to say false.
-  return FieldOf(*this)->has_presence() && name != "atomic";
+  return FieldOf(*this)->has_presence() && !was_plain_field;
 }
 
 bool KeyspaceSetting::AppliesTo(const KeyspacePolicy& policy) const {
@@ -266,8 +270,7 @@ void KeepMissingSettings(const KeyspacePolicy& current, KeyspacePolicy* policy) 
     policy->set_write_quorum(current.write_quorum());
   }
   for (const KeyspaceSetting& setting : kSettings) {
-    if (setting.IsOptional() &&
-        !KeyspacePolicy::GetReflection()->HasField(*policy, FieldOf(setting))) {
+    if (setting.IsOptional() && !setting.IsGivenIn(*policy)) {
       setting.Set(setting.Get(current), policy);
     }
   }

@@ -51,6 +51,8 @@ struct KeyspaceSetting {
 
   [[nodiscard]] uint64_t Get(const kv::v1::KeyspacePolicy& policy) const;
   [[nodiscard]] uint64_t GetOrDefault(const kv::v1::KeyspacePolicy& policy) const;
+  // Unlike Get, this tells an `optional` field that is 0 from one that is left out.
+  [[nodiscard]] bool IsGivenIn(const kv::v1::KeyspacePolicy& policy) const;
   void Set(uint64_t value, kv::v1::KeyspacePolicy* policy) const;
   // Returns whether the field is `optional`, so that an alteration without it keeps its value. Each
   // new setting must be, and must have no default, because existing clients leave it out.
@@ -75,6 +77,8 @@ struct KeyspaceSetting {
   std::string_view otherwise{};
   ForRedis for_redis = ForRedis::kToo;
   bool only_for_caches = false;
+  // The field is `optional`, but clients of 0.4.0 leave it out to say 0.
+  bool was_plain_field = false;
 };
 
 // Returns the rows, in the order of kvctl's JSON.

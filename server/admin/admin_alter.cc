@@ -32,8 +32,7 @@ absl::Status CheckNothingIsReset(const kv::v1::KeyspacePolicy& present,
                                  const kv::v1::KeyspacePolicy& asked,
                                  const kv::v1::KeyspacePolicy& policy, uint32_t feature_level) {
   for (const KeyspaceSetting& setting : KeyspaceSettings()) {
-    if (setting.IsOptional() || setting.Get(asked) != 0 ||
-        (setting.name == "atomic" && asked.has_atomic())) {
+    if (setting.IsOptional() || setting.IsGivenIn(asked)) {
       continue;
     }
     kv::v1::KeyspacePolicy kept = asked;
