@@ -379,7 +379,10 @@ void OwnerRound::OnAnswer(size_t index, absl::StatusOr<OwnerAnswer> answer) {
     // caller retries with it. A write cannot go on where the partition is gone. It waits for the
     // open requests instead, since it is "not done" only if all of them are refused.
     if (const auto renewed = served ? std::nullopt : context_->owners->Renewed(partition_)) {
-      is_outdated = !renewed->gone || !options_.request.has_merge();
+      is_outdated = !renewed->gone || !options_.request.has_merge() ||
+                    std::ranges::all_of(progress_, [](const Progress& asked) {
+                      return asked.refused == asked.sent;
+                    });
       again.reset();
     }
     progress_[index].open = again.has_value();
