@@ -99,7 +99,8 @@ testKeys("deletePrefix reads nothing stale", async (keys, client, context) => {
   const header = () => mock.calls.findLast((call) => call.arguments[0].path.endsWith("/Scan")).arguments[1].header;
   await keys.withOptions({ read: "any" }).deletePrefix("p");
   assert.equal(header().read_mode, numberOf("ReadMode", "read", "linearizable"));
-  const batchHeader = () => mock.calls.findLast((call) => call.arguments[0].path.endsWith("/Batch")).arguments[1].header;
+  const batchHeader = () =>
+    mock.calls.findLast((call) => call.arguments[0].path.endsWith("/Batch")).arguments[1].header;
   for (const [policy, asked] of [
     [{ readQuorum: "one" }, 2],
     [{ onPartition: "sloppy" }, numberOf("QuorumSize", "quorum", "all")],
