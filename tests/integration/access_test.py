@@ -19,6 +19,8 @@ import grpc
 import cluster
 from cluster import DONE, NOT_FOUND, PATIENCE_S, REFUSED, TREE, UNKNOWN, USAGE, ClusterTest, free_ports, run, wait_until
 from everyday_test import Terminal
+from libraries import DRIVERS, Driver
+from library_scenarios import one
 from plain_grpc import CHANNEL_OPTIONS, detail_of, messages
 from tls_test import Authority, read
 
@@ -495,6 +497,19 @@ class ReusedAddressTest(ClusterTest):
         self.found_anew(nodes, nodes.nodes[0])
         asking.type("k\n")
         self.assertNotEqual(asking.process.wait(PATIENCE_S), DONE)
+        self.assert_code(DONE, nodes.kvctl_again("keyspace", "describe", "k"))
+
+    def test_nor_does_that_of_a_library(self):
+        nodes = self.new_cluster(1)
+        nodes.start_and_init()
+        nodes.create_keyspace("k")
+        drivers = [Driver(library, endpoints=nodes.nodes[0].address) for library in DRIVERS]
+        for driver in drivers:
+            self.addCleanup(driver.close)
+            self.assertEqual(driver.ask("k", one("put", "k", "v"))["outcome"], "done")
+        self.found_anew(nodes, nodes.nodes[0])
+        for driver in drivers:
+            self.assertEqual(driver.ask("k", {"do": "drop"}).get("reason"), "WRONG_CLUSTER", driver.library)
         self.assert_code(DONE, nodes.kvctl_again("keyspace", "describe", "k"))
 
     def test_status_does_not_count_a_node_of_another_cluster(self):

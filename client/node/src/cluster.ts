@@ -263,6 +263,7 @@ export class Cluster {
       const text = `node ${node.address}: it belongs to cluster ${state.cluster_id}, and this client to ${this.#name}`;
       throw Failure.refusal(Code.FAILED_PRECONDITION, "WRONG_CLUSTER", text);
     }
+    this.credentials.cluster ??= state.cluster_id.slice(0, 16);
     this.id ??= toLong(BigInt(`0x${state.cluster_id.slice(0, 16)}`));
     this.#timeAheadUs = Math.max(this.#timeAheadUs, toNumber(state.cluster_time_us) - now() * 1000);
     for (const keyspace of state.keyspaces) this.remember(keyspace);

@@ -43,7 +43,13 @@ export class Connection {
     caller: Interruptible = {},
   ): Promise<Response> {
     return new Promise((resolve, reject) => {
-      const [metadata, options] = [this.credentials.metadata(), { deadline: Date.now() + Math.ceil(ms) }];
+      const options = { deadline: Date.now() + Math.ceil(ms) };
+      let metadata = this.credentials.metadata();
+      // The answer of GetClusterState names its cluster.
+      if (this.credentials.cluster && path.startsWith("/kv.v1.Admin/") && path !== METHODS.getClusterState.path) {
+        metadata = metadata.clone();
+        metadata.set("quorate-cluster", this.credentials.cluster);
+      }
       const call = this.#open().makeUnaryRequest(path, encode, decode, request, metadata, options, (error, answer) => {
         this.#calls.delete(call);
         if (error) reject(Failure.ofRpc(this.address, error));

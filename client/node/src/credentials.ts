@@ -17,6 +17,8 @@ export interface CredentialOptions {
 const REREAD_MS = 1000;
 
 export class Credentials {
+  /** The id that admin calls name, once it is known. */
+  cluster: string | undefined;
   readonly #options: CredentialOptions;
   #pems: (Buffer | null)[] = [];
   #token: string | undefined;

@@ -313,6 +313,7 @@ class Cluster:
             if self.id != int(state.cluster_id[:16], 16):
                 raise Failure(FAILED_PRECONDITION, f"node {node.address}: it belongs to cluster {state.cluster_id}, "
                               f"and this client to {self.id:016x}…", reason="WRONG_CLUSTER")
+            self._credentials.cluster = (("quorate-cluster", f"{self.id:016x}"),)
             ahead_us = state.cluster_time_us - now() * 1e6
             self._time_ahead_us = ahead_us if self._time_ahead_us is None else max(self._time_ahead_us, ahead_us)
             is_first = self._epoch == 0

@@ -53,9 +53,12 @@ class Connection:
         token, future = channel.begin(), None
         try:
             start = channel.method(name, "unary_unary")
+            metadata = self.credentials.metadata()
+            if name.startswith("Admin.") and name != "Admin.GetClusterState":  # whose answer names the cluster
+                metadata += self.credentials.cluster
             if self.runtime.may_block():
-                return start(request, timeout=seconds, metadata=self.credentials.metadata())
-            future = start.future(request, timeout=seconds, metadata=self.credentials.metadata())
+                return start(request, timeout=seconds, metadata=metadata)
+            future = start.future(request, timeout=seconds, metadata=metadata)
             future.add_done_callback(lambda _: channel.end(token))  # the caller's event loop may be the one that forks
             return await self.runtime.result(future)
         except (grpc.RpcError, grpc.FutureCancelledError, ValueError) as error:

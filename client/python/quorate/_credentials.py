@@ -41,6 +41,7 @@ class Credentials:
         # No keyspace can name a region with other characters, and gRPC refuses some.
         self._region: Metadata = (("quorate-region", region),) if re.fullmatch(r"[A-Za-z0-9._-]{1,64}", region) else ()
         self._metadata = () if token is None else _metadata_of(token)
+        self.cluster: Metadata = ()  # it names the cluster in admin calls, once that is known
         self._pems: tuple[bytes | None, ...] = ()
         self._read_pems()
         self._read_token()
