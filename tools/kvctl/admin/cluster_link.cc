@@ -105,10 +105,14 @@ ClusterLink LinkOf(Context& context) {
           {.first_timeout = timeout, .timeout = timeout}};
 }
 
-absl::Status LearnClusterTime(Context& context, ClusterLink* link) {
+absl::StatusOr<kv::v1::GetClusterStateResponse> ReadBareState(ClusterLink* link) {
   kv::v1::GetClusterStateRequest request;
   request.set_named_only(true);
-  const absl::Status status = link->Call(std::move(request)).status();
+  return link->Call(std::move(request));
+}
+
+absl::Status LearnClusterTime(Context& context, ClusterLink* link) {
+  const absl::Status status = ReadBareState(link).status();
   const client::Result* const failure = status.ok() ? nullptr : link->ResultOf(status);
   return failure == nullptr ? status : context.Check(*failure);
 }

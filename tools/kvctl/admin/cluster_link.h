@@ -207,7 +207,9 @@ std::vector<R> ClusterLink::WaitForAll(size_t count, Ask ask) {
 // Returns a link with the command's client and timeout. Context::Connect must have succeeded.
 [[nodiscard]] ClusterLink LinkOf(Context& context);
 
-// Makes the link's WallNow go by the cluster's clock. A failure is the command's error.
+// Returns the cluster state without keyspaces. The link's WallNow then goes by the cluster's clock.
+absl::StatusOr<kv::v1::GetClusterStateResponse> ReadBareState(ClusterLink* link);
+// The same for the sake of the clock alone. A failure is the command's error.
 absl::Status LearnClusterTime(Context& context, ClusterLink* link);
 
 // Returns the size of a record's key and values.

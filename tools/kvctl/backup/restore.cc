@@ -314,9 +314,7 @@ class CloneFeed {
 
   absl::Status Begin(const SavedKeyspace& source, RecordLoader::Target target,
                      const NewShape& shape) {
-    kv::v1::GetClusterStateRequest request;
-    request.set_named_only(true);
-    ASSIGN_OR_RETURN(const auto cluster, link_->Call(std::move(request)));
+    ASSIGN_OR_RETURN(const auto cluster, ReadBareState(link_));
     target.ttls = TtlsIn(cluster, shape);
     loader_.emplace(link_, std::move(target), /*paced=*/false);
     loader_->CountTtlsFrom(link_->WallNow());

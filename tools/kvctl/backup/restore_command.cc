@@ -192,9 +192,7 @@ absl::Status RunRestore(Context& context, BackupRun& run, const RestoreFlags& fl
   ASSIGN_OR_RETURN(FileStore* const store, run.OpenStore(flags.store));
   ASSIGN_OR_RETURN(ClusterLink* const link, run.Connect(flags.bytes_per_second));
   // "10m ago" counts by the cluster's clock.
-  kv::v1::GetClusterStateRequest request;
-  request.set_named_only(true);
-  ASSIGN_OR_RETURN(const auto cluster, link->Call(std::move(request)));
+  ASSIGN_OR_RETURN(const auto cluster, ReadBareState(link));
   RETURN_IF_ERROR(SetMoment(flags.at, link->WallNow(), &options));
   if (!flags.users) {
     return RestoreKeyspaces(context, run, link, store, options);
