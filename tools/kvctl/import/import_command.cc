@@ -57,8 +57,7 @@ double SecondsSince(SteadyClock::time_point begin) {
   return std::chrono::duration<double>(SteadyClock::now() - begin).count();
 }
 
-void PrintSummary(Context& context, const ImportCounts& counts, uint64_t expired, double seconds,
-                  bool if_absent) {
+void PrintSummary(Context& context, const ImportCounts& counts, double seconds, bool if_absent) {
   const double rate = seconds > 0 ? static_cast<double>(counts.records) / seconds : 0;
   std::vector<std::string> columns = {"records", "bytes",  "seconds", "records_per_second",
                                       "unknown", "refused"};
@@ -69,7 +68,7 @@ void PrintSummary(Context& context, const ImportCounts& counts, uint64_t expired
       {"records_per_second", rate, "records_per_second", fmt::format("{:.0f}", rate)},
       {"unknown", counts.unknown},
       {"refused", counts.refused},
-      {"expired", expired}};
+      {"expired", counts.expired}};
   if (if_absent) {
     columns.emplace_back("skipped");
     fields.push_back({"skipped", counts.skipped});
@@ -201,7 +200,7 @@ class ImportRun {
   }
   absl::Status SkipTo(const Checkpoint& mark);
   absl::Status PutAll();
-  void ReportTtls();
+  void ReportTtls(uint64_t expired);
   void Poll();
   void SaveProgress();
 
@@ -217,7 +216,6 @@ class ImportRun {
   Importer importer_;
   uint64_t puts_ = 0;
   uint64_t siblings_dropped_ = 0;
-  uint64_t expired_ = 0;
   uint64_t undated_ = 0;  // they have a ttl, but do not say when it ends
   Checkpoint put_mark_;   // of the records that were put
   std::deque<std::pair<uint64_t, Checkpoint>> marks_;  // by the number of puts that each needs
@@ -250,6 +248,8 @@ Importer::Options ImportRun::OptionsFor(const ImportFlags& flags) {
   return {.timeout = context_.options().timeout,
           .inflight = std::max(requests, std::min(requests * batch, kRecordsInFlightMax)),
           .if_absent = flags.if_absent,
+          .cluster_time =
+              target_.link == nullptr ? std::nullopt : std::optional(target_.link->WallNow()),
           .stalled = stalled,
           .gather = batch > 1 ? gather : Importer::PutAsync(),
           .flush = [this] { batcher_.Flush(); }};
@@ -274,10 +274,10 @@ absl::Status ImportRun::Run(bool resumes) {
   importer_.WaitForAll();
   progress_.Clear();
   const ImportCounts counts = importer_.counts();
-  PrintSummary(context_, counts, expired_, SecondsSince(began_), if_absent_);
+  PrintSummary(context_, counts, SecondsSince(began_), if_absent_);
   std::fflush(stdout);
   PrintNotes(context_, input_);
-  ReportTtls();
+  ReportTtls(counts.expired);
   if (put_mark_.records == 0 && input_status.ok() && importer_.failure().ok()) {
     context_.Notify("left-out",
                     "the input has no records; an export that was killed early has none either");
@@ -306,10 +306,10 @@ absl::Status ImportRun::Run(bool resumes) {
                         fmt::format("with --resume it continues after record {}", saved_.records));
 }
 
-void ImportRun::ReportTtls() {
-  if (expired_ > 0) {
+void ImportRun::ReportTtls(uint64_t expired) {
+  if (expired > 0) {
     context_.Notify("left-out", fmt::format("{} left out as expired; --freeze-ttls imports all",
-                                            Counted(expired_, "record")));
+                                            Counted(expired, "record")));
   }
   if (undated_ > 0) {
     context_.Remark(fmt::format("The ttls of {} count from now, since the input has no expires_at.",
@@ -361,13 +361,10 @@ absl::Status ImportRun::PutAll() {
     }
     const bool counts_ttl = target_.link != nullptr && (*record)->ttl > client::kNeverExpires;
     undated_ += counts_ttl && !(*record)->expires_at ? 1 : 0;
-    if (counts_ttl && !CountTtlFrom(target_.link->WallNow(), &**record)) {
-      ++expired_;
-    } else if (importer_.Put(**std::move(record), input_.line())) {
-      ++puts_;
-    } else {
+    if (!importer_.Put(**std::move(record), input_.line())) {
       return absl::OkStatus();
     }
+    ++puts_;
     put_mark_ = with_it;
     if (put_mark_.records % kRecordsBetweenMarks == 0) {
       Poll();
@@ -418,7 +415,7 @@ absl::Status RunImport(Context& context, const ImportFlags& flags) {
   if (const absl::Status status =
           state.ok() ? LearnClusterTime(context, &link) : context.Check(state);
       !status.ok()) {
-    PrintSummary(context, {}, /*expired=*/0, /*seconds=*/0, flags.if_absent);
+    PrintSummary(context, {}, /*seconds=*/0, flags.if_absent);
     return status;
   }
   ImportTarget target = TargetOf(state.state, flags);

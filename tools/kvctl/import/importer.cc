@@ -18,7 +18,7 @@ std::string NameOfRecord(const Record& record, uint64_t line, const client::Writ
 }  // namespace
 
 Importer::Importer(PutAsync put, Options options)
-    : put_(std::move(put)), options_(std::move(options)), moved_(options_.now()) {}
+    : put_(std::move(put)), options_(std::move(options)), began_(options_.now()), moved_(began_) {}
 
 bool Importer::Put(Record record, uint64_t line) {
   uint64_t number = 0;
@@ -36,7 +36,7 @@ bool Importer::Put(Record record, uint64_t line) {
     done_behind_.push_back(false);
     is_flushed_ = false;
   }
-  Send({.record = std::make_shared<const Record>(std::move(record)),
+  Send({.record = std::make_shared<Record>(std::move(record)),
         .line = line,
         .number = number,
         .is_gathered = options_.gather != nullptr},
@@ -102,12 +102,21 @@ client::WriteResult Importer::failure() const {
 }
 
 void Importer::Send(Flight flight, const PutAsync& put) {
+  flight.sent = options_.now();
+  if (options_.cluster_time &&
+      !CountTtlFrom(*options_.cluster_time + absl::FromChrono(flight.sent - began_),
+                    flight.record.get())) {
+    MutexLock lock(&mutex_);
+    ++counts_.expired;
+    NoteDone(flight);
+    FreeSlot(flight);
+    return;
+  }
   client::WriteOptions write;
   write.timeout = options_.timeout;
   write.request_id = flight.request_id;
   write.ttl = flight.record->ttl;
   write.condition.if_absent = options_.if_absent;
-  flight.sent = options_.now();
   const std::shared_ptr<const Record> record = flight.record;
   put(*record, write, [this, flight = std::move(flight)](client::WriteResult result) mutable {
     OnAnswer(std::move(result), std::move(flight));
@@ -127,7 +136,7 @@ void Importer::OnAnswer(client::WriteResult result, Flight flight) {
     if (!MayRetry(result)) {
       // With the lock held: the importer may be gone as soon as its last answer is in.
       Count(std::move(result), flight);
-      changed_.NotifyAll();
+      FreeSlot(flight);
       return;
     }
     if (!std::exchange(stalled_, true)) {
@@ -168,19 +177,27 @@ bool Importer::MayRetry(const client::WriteResult& result) const {
   }
 }
 
-void Importer::Count(client::WriteResult result, const Flight& flight) {
+void Importer::FreeSlot(const Flight& flight) {
   --inflight_;
   inflight_bytes_ -= BytesOf(*flight.record);
+  changed_.NotifyAll();
+}
+
+void Importer::NoteDone(const Flight& flight) {
+  done_behind_[flight.number - done_in_order_] = true;
+  for (; !done_behind_.empty() && done_behind_.front(); ++done_in_order_) {
+    done_behind_.pop_front();
+  }
+  moved_ = options_.now();
+  stalled_ = false;
+  stall_to_report_.reset();
+}
+
+void Importer::Count(client::WriteResult result, const Flight& flight) {
   if (result.ok() || result.reason == Reason::kConditionFalse) {
-    done_behind_[flight.number - done_in_order_] = true;
-    for (; !done_behind_.empty() && done_behind_.front(); ++done_in_order_) {
-      done_behind_.pop_front();
-    }
     ++(result.ok() ? counts_.records : counts_.skipped);
     counts_.bytes += result.ok() ? BytesOf(*flight.record) : 0;
-    moved_ = options_.now();
-    stalled_ = false;
-    stall_to_report_.reset();
+    NoteDone(flight);
     return;
   }
   ++(result.outcome == client::Outcome::kUnknown ? counts_.unknown : counts_.refused);

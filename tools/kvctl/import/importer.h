@@ -10,6 +10,7 @@
 #include <string>
 #include <vector>
 
+#include "absl/time/time.h"
 #include "common/mutex.h"
 #include "quorate/keyspace.h"
 #include "tools/kvctl/output/record.h"
@@ -22,12 +23,14 @@ struct ImportCounts {
   uint64_t unknown = 0;
   uint64_t refused = 0;
   uint64_t skipped = 0;  // their keys existed
+  uint64_t expired = 0;  // before an attempt succeeded
 };
 
 // Sends an import's puts, with at most `inflight` records and `inflight_bytes` outstanding. A put
 // that times out because nodes cannot serve it is retried, with the same request id if its outcome
 // is unknown, until the import has made no progress for kStallTimeMax. A long import thus survives
-// short outages. If no node was ever reached, the first failure ends it.
+// short outages. If no node was ever reached, the first failure ends it. Each attempt has the ttl
+// that is left then; a partition does not compare the ttls of two writes with one id.
 //
 // Put, WaitForAll, `flush` and `stalled` run on one thread; replies arrive on the client's.
 class Importer {
@@ -41,6 +44,8 @@ class Importer {
     std::chrono::nanoseconds timeout{};  // of one attempt
     uint32_t inflight = 1;
     bool if_absent = false;
+    // The cluster's time of day at construction. Unset: ttls are sent as they are.
+    std::optional<absl::Time> cluster_time{};
     // Counts keys and values, and is well below the client's limit. One record is always allowed.
     uint64_t inflight_bytes = uint64_t{16} << 20;
     // Called once per stall, with the error of a record that is being retried.
@@ -70,7 +75,7 @@ class Importer {
  private:
   // A record that occupies a slot.
   struct Flight {
-    std::shared_ptr<const Record> record;
+    std::shared_ptr<Record> record;  // only its ttl changes, between attempts
     uint64_t line = 0;
     uint64_t number = 0;  // among the puts, from 0
     std::optional<client::RequestId> request_id{};
@@ -99,11 +104,15 @@ class Importer {
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void Count(client::WriteResult result, const Flight& flight)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  // Counts the record as progress. Its slot must be freed too.
+  void NoteDone(const Flight& flight) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void FreeSlot(const Flight& flight) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   // Waits for a change. Also reports a stall and sends delayed retries.
   void Wait() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
   const PutAsync put_;
   const Options options_;
+  const SteadyClock::time_point began_;
 
   mutable Mutex mutex_;
   CondVar changed_;

@@ -37,16 +37,18 @@ class ImporterTest : public ::testing::Test {
     Record record;
     std::optional<client::RequestId> request_id;
     client::Handler<WriteResult> handler;
+    Ttl ttl;
   };
 
   Importer Make() {
     return Importer(
         [this](const Record& record, const client::WriteOptions& options,
                client::Handler<WriteResult> handler) {
-          sent_.push_back({record, options.request_id, std::move(handler)});
+          sent_.push_back({record, options.request_id, std::move(handler), options.ttl});
         },
         {.timeout = seconds(60),
          .inflight = 4,
+         .cluster_time = absl::UnixEpoch(),
          .stalled = [this](const std::string& why) { stalled_(why); },
          .now = [this] { return now_; }});
   }
@@ -95,6 +97,26 @@ TEST_F(ImporterTest, ARecordThatIsNotDoneIsANewWrite) {
   ASSERT_EQ(sent_.size(), 1u);
   Answer(Done());
   EXPECT_EQ(importer.counts().records, 1u);
+}
+
+TEST_F(ImporterTest, EachAttemptHasTheTimeThatIsLeftAndAnExpiredRecordIsLeftOut) {
+  Importer importer = Make();
+  const absl::Time end = absl::UnixEpoch() + absl::Seconds(150);
+  now_ += seconds(10);
+  ASSERT_TRUE(importer.Put({.key = "a", .value = "1", .ttl = minutes(5), .expires_at = end}, 1));
+  EXPECT_EQ(sent_.front().ttl, seconds(140));
+  now_ += seconds(60);
+  Answer(Failed(Reason::kDeadline, Outcome::kUnknown, 7));
+  ASSERT_EQ(sent_.size(), 1u);
+  EXPECT_EQ(sent_.front().ttl, seconds(80));
+  now_ += seconds(80);
+  Answer(Failed(Reason::kCannotServe));
+  ASSERT_TRUE(sent_.empty());
+  importer.WaitForAll();
+  EXPECT_TRUE(importer.failure().ok());
+  EXPECT_EQ(importer.counts().expired, 1u);
+  EXPECT_EQ(importer.counts().records, 0u);
+  EXPECT_EQ(importer.done_in_order(), 1u);
 }
 
 // Too few owners of a quorum keyspace are there, say, or the client has enough in flight: it says
