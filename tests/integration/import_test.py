@@ -143,6 +143,27 @@ class ImportTest(ClusterTest):
         self.nodes.nodes[0].kill()
         self.assert_code(cluster.UNREACHABLE, self.nodes.kvctl("import", "t", "-", timeout=1))
 
+    def test_an_export_that_is_killed_before_its_first_record_does_not_pass_for_an_empty_one(self):
+        path = pathlib.Path(self.nodes.folder, "exported")
+
+        def export(*flags):
+            with path.open("wb") as file:
+                command = self.nodes.kvctl_command("export", "t", *flags, timeout=PATIENCE_S)
+                return subprocess.Popen(command, stdout=file)
+
+        self.assertEqual(self.nodes.export("t"), {})
+        for form, content in (("jsonl", b""), ("csv", b"key,value,ttl_ms,escaped,expires_at\r\n")):
+            self.assertEqual((export("--format", form).wait(PATIENCE_S), path.read_bytes()), (DONE, content))
+        self.nodes.nodes[0].kill()
+        with export() as exporting:
+            try:
+                wait_until(path.read_bytes, PATIENCE_S, "the export has begun")
+            finally:
+                exporting.kill()
+        self.assertEqual(path.read_bytes(), b"{")
+        for flags in ((), ("--format", "csv")):
+            self.assert_code(REFUSED, self.nodes.kvctl("import", "t", str(path), *flags))
+
     def test_a_killed_import_goes_on_where_it_was(self):
         first = {f"k{number}": str(number) for number in range(3000)}
         rest = {f"r{number}": str(number) for number in range(500)}

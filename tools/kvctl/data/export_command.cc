@@ -1,6 +1,11 @@
+#include <fcntl.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
+#include <cerrno>
 #include <cstdio>
+#include <cstring>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -93,8 +98,26 @@ absl::Status Export(Context& context, const ExportFlags& flags) {
   return status;
 }
 
+// An empty file is the export of an empty keyspace. So a file gets the start of a record, which
+// import refuses, and which the first output overwrites. Returns its offset. A pipe, or a file that
+// is open for appending, could not take it back.
+std::optional<off_t> MarkUnfinished() {
+  struct stat file{};
+  const bool is_marked = std::fflush(stdout) == 0 && fstat(STDOUT_FILENO, &file) == 0 &&
+                         S_ISREG(file.st_mode) && (fcntl(STDOUT_FILENO, F_GETFL) & O_APPEND) == 0 &&
+                         lseek(STDOUT_FILENO, 0, SEEK_CUR) == file.st_size &&
+                         pwrite(STDOUT_FILENO, "{", 1, file.st_size) == 1;
+  return is_marked ? std::optional(file.st_size) : std::nullopt;
+}
+
 absl::Status RunExport(Context& context, const ExportFlags& flags) {
+  const std::optional<off_t> mark = MarkUnfinished();
   absl::Status status = Export(context, flags);
+  if (status.ok() && std::ferror(stdout) == 0 && mark == lseek(STDOUT_FILENO, 0, SEEK_CUR) &&
+      ftruncate(STDOUT_FILENO, *mark) != 0) {
+    status = CommandError(kExitRefused, "refused",
+                          fmt::format("cannot empty the output file: {}", std::strerror(errno)));
+  }
   if (!status.ok() && ReportOf(status).code != kExitUsage && isatty(STDOUT_FILENO) == 0) {
     context.Write(flags.format == "csv"
                       ? CsvLine({kFailedExportText})

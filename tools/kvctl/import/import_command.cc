@@ -280,7 +280,7 @@ absl::Status ImportRun::Run(bool resumes) {
   ReportTtls(counts.expired);
   if (put_mark_.records == 0 && input_status.ok() && importer_.failure().ok()) {
     context_.Notify("left-out",
-                    "the input has no records; an export that was killed early has none either");
+                    "the input has no records; a killed export into a pipe may have none either");
   }
   if (siblings_dropped_ > 0) {
     context_.Notify("left-out",
