@@ -26,6 +26,7 @@
 #include "common/local_accounts.h"
 #include "common/random.h"
 #include "common/status_macros.h"
+#include "proto/cluster_settings.h"
 #include "server/cluster/state/access.h"
 #include "server/cluster/state/cluster_state.h"
 #include "server/cluster/state/cluster_view.h"
@@ -191,10 +192,6 @@ absl::Status CloseFilesToOthers(const KvdOptions& options) {
   return options.insecure ? absl::OkStatus() : status;
 }
 
-// Five minutes: longer than a reboot takes.
-constexpr uint64_t kFirstReplaceAfterMs = 300'000;
-constexpr uint64_t kFirstKeepDroppedMs = 86'400'000;
-
 NodeOptions ToNodeOptions(const KvdOptions& options, const NodeSize& size, RequestEntry* entry,
                           AuditLog* audit) {
   NodeOptions node;
@@ -209,9 +206,7 @@ NodeOptions ToNodeOptions(const KvdOptions& options, const NodeSize& size, Reque
   node.zone = options.zone;
   node.weight = options.weight;
   node.default_replicas = options.default_replicas;
-  node.first_settings.set_balance(true);
-  node.first_settings.set_replace_after_ms(kFirstReplaceAfterMs);
-  node.first_settings.set_keep_dropped_ms(kFirstKeepDroppedMs);
+  node.first_settings = FirstSettings();
   node.cache_bytes = size.cache_bytes;
   node.log_cache_bytes = size.log_cache_bytes;
   node.use_table_bytes = size.use_table_bytes;

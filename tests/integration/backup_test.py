@@ -198,6 +198,29 @@ class BackupTest(ClusterTest):
         self.assertEqual([each["of"] for each in added], ["jobs"])
         self.assertEqual(self.kvctl("restore", self.store, "--users").json()["added"], [])
 
+    def test_chosen_settings_come_with_the_users_unless_the_target_has_its_own(self):
+        def added(*flags):
+            return [each["kind"] for each in self.kvctl("restore", self.store, "--users", *flags).json()["added"]]
+
+        def settings():
+            return self.kvctl("balance", "status").json()["settings"]
+
+        self.start(1)
+        self.cluster.create_keyspace("orders")
+        self.kvctl("backup", "create", self.store)
+        path, = pathlib.Path(self.store).glob("*/manifest-*")
+        self.assertNotIn("settings", json.loads(path.read_text()), "kvctl 0.4.0 can read it")
+        self.kvctl("cluster", "set", "--keep-dropped", "7d", "--replace-after", "never", "--balance", "off")
+        self.kvctl("backup", "create", self.store)
+        self.kvctl("cluster", "set", "--keep-dropped", "24h")
+        self.assertEqual((added(), settings()["keep_dropped_ms"]), ([], 24 * HOUR_MS))
+
+        self.start(1)
+        self.kvctl("cluster", "set", "--replace-after", "1h")
+        self.assertEqual((added("--dry-run"), settings()["keep_dropped_ms"]), (["settings"], 24 * HOUR_MS))
+        self.assertEqual([added(), added()], [["settings"], []])
+        self.assertEqual(settings(), {"balance": False, "replace_after_ms": HOUR_MS, "keep_dropped_ms": 168 * HOUR_MS})
+
     def test_a_regional_keyspace_restores_elsewhere_with_the_flag_that_the_error_names(self):
         source = self.new_cluster(1)
         source.start_and_init("--zone", "eu/a")

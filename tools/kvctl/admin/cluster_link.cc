@@ -117,6 +117,12 @@ absl::Status LearnClusterTime(Context& context, ClusterLink* link) {
   return failure == nullptr ? status : context.Check(*failure);
 }
 
+bool HasNodeBelow(uint32_t feature_level, const kv::v1::GetClusterStateResponse& cluster) {
+  return std::ranges::any_of(cluster.nodes(), [feature_level](const kv::v1::Node& node) {
+    return !node.removed() && node.feature_level() < feature_level;
+  });
+}
+
 size_t BytesOf(const kv::v1::StoredRecord& record) {
   size_t bytes = record.key().size() + record.value().size();
   for (const std::string& sibling : record.siblings()) {

@@ -142,7 +142,8 @@ class CallGroup {
             }
             // Clients see nothing of any other call, whatever became of it.
             if (!std::is_same_v<Request, kv::v1::FinishRestoreRequest> &&
-                !std::is_same_v<Request, kv::v1::ChangeAccessRequest>) {
+                !std::is_same_v<Request, kv::v1::ChangeAccessRequest> &&
+                !std::is_same_v<Request, kv::v1::ChangeSettingsRequest>) {
               result.outcome = client::Outcome::kNotDone;
             }
             link->NoteFailure(result);
@@ -211,6 +212,9 @@ std::vector<R> ClusterLink::WaitForAll(size_t count, Ask ask) {
 absl::StatusOr<kv::v1::GetClusterStateResponse> ReadBareState(ClusterLink* link);
 // The same for the sake of the clock alone. A failure is the command's error.
 absl::Status LearnClusterTime(Context& context, ClusterLink* link);
+
+[[nodiscard]] bool HasNodeBelow(uint32_t feature_level,
+                                const kv::v1::GetClusterStateResponse& cluster);
 
 // Returns the size of a record's key and values.
 [[nodiscard]] size_t BytesOf(const kv::v1::StoredRecord& record);

@@ -8,7 +8,9 @@
 #include "common/routing_key.h"
 #include "common/status_macros.h"
 #include "fmt/format.h"
+#include "proto/cluster_settings.h"
 #include "proto/error_detail.h"
+#include "proto/feature_level.h"
 #include "tools/kvctl/backup/encryption.h"
 #include "tools/kvctl/backup/file_names.h"
 
@@ -39,7 +41,8 @@ void AssignSorted(const std::vector<std::string>& names,
 }
 
 std::string SettingsOf(const Manifest& manifest) {
-  std::string settings = manifest.access().SerializeAsString();
+  std::string settings =
+      manifest.access().SerializeAsString() + manifest.settings().SerializeAsString();
   for (const SavedKeyspace& keyspace : manifest.keyspaces()) {
     settings += fmt::format("{} {} {}", keyspace.keyspace_id(), IsRestorable(keyspace),
                             keyspace.policy().SerializeAsString());
@@ -200,6 +203,7 @@ absl::StatusOr<BackupWriter::Saved> BackupWriter::SaveNext(ClusterReader::Tolera
   status = status.ok() ? reader_->ReadSnapshot() : status;
   status = status.ok() ? CheckNames() : status;
   status = status.ok() ? ReadAccess() : status;
+  status = status.ok() ? ReadSettings() : status;
   status = status.ok() ? FlushFile() : status;
   status = status.ok() ? CheckFilesExist() : status;
   if (!status.ok()) {
@@ -324,6 +328,19 @@ absl::Status BackupWriter::ReadAccess() {
     state_.mutable_access()->Swap(&*whole);
   }
   return whole.status();
+}
+
+absl::Status BackupWriter::ReadSettings() {
+  if (!options_.names.empty()) {
+    return absl::OkStatus();
+  }
+  ASSIGN_OR_RETURN(const auto cluster, ReadBareState(link_));
+  *state_.mutable_settings() = ChosenSettings(cluster.settings());
+  // An upgrade that is rolled back needs backups that the older kvctl can read.
+  if (state_.settings().ByteSizeLong() == 0 || HasNodeBelow(kSafeDefaultsFrom, cluster)) {
+    state_.clear_settings();
+  }
+  return absl::OkStatus();
 }
 
 absl::Status BackupWriter::CheckFilesExist() {

@@ -64,6 +64,7 @@ class BackupWriter {
   absl::Status FlushFile();
   absl::Status SaveProgress();
   absl::Status ReadAccess();
+  absl::Status ReadSettings();
   // Fails with CHANGES_GONE if the backup was pruned meanwhile.
   absl::Status CheckFilesExist();
   // Returns its name.

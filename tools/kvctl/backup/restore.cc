@@ -192,10 +192,9 @@ absl::StatusOr<BeginRestoreRequest> RequestFor(const Snapshot& snapshot, const S
 // An older node would ignore the time in a load.
 RecordLoader::Ttls TtlsIn(const kv::v1::GetClusterStateResponse& cluster, const NewShape& shape) {
   using enum RecordLoader::Ttls;
-  const bool has_older = std::ranges::any_of(cluster.nodes(), [](const kv::v1::Node& node) {
-    return !node.removed() && node.feature_level() < kStopsCountFrom;
-  });
-  return shape.freezes_ttls ? kFrozen : has_older ? kRefused : kCounted;
+  return shape.freezes_ttls                       ? kFrozen
+         : HasNodeBelow(kStopsCountFrom, cluster) ? kRefused
+                                                  : kCounted;
 }
 
 // One keyspace to restore.

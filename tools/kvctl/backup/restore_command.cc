@@ -10,12 +10,15 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/strip.h"
 #include "absl/time/clock.h"
+#include "client/src/convert.h"
 #include "common/random.h"
 #include "common/status_macros.h"
 #include "common/text_parsing.h"
 #include "common/tls/user_names.h"
 #include "fmt/format.h"
 #include "fmt/ranges.h"
+#include "proto/cluster_settings.h"
+#include "tools/kvctl/admin/policy_text.h"
 #include "tools/kvctl/admin/region_flags.h"
 #include "tools/kvctl/backup/backup_run.h"
 #include "tools/kvctl/backup/file_names.h"
@@ -115,8 +118,26 @@ absl::StatusOr<std::vector<kv::v1::AccessChange>> AccessToAdd(
   return changes;
 }
 
+// What was chosen here stays, and on the backup's own cluster all is as it was last chosen. Returns
+// all settings as a text if any changes, and else "".
+absl::StatusOr<std::string> RestoreSettings(ClusterLink* link, const Manifest& manifest,
+                                            const kv::v1::GetClusterStateResponse& cluster,
+                                            bool dry_run) {
+  if (!manifest.has_settings() || manifest.cluster_id() == cluster.cluster_id()) {
+    return "";
+  }
+  kv::v1::ChangeSettingsRequest request;
+  *request.mutable_settings() = manifest.settings();
+  request.mutable_settings()->MergeFrom(ChosenSettings(cluster.settings()));
+  ASSIGN_OR_RETURN(const auto after, link->Call(std::move(request), dry_run));
+  return after.settings().SerializeAsString() == cluster.settings().SerializeAsString()
+             ? ""
+             : SettingsText(client::SettingsOf(after.settings()));
+}
+
 absl::Status RestoreUsers(Context& context, ClusterLink* link, const Choice& choice,
-                          const std::string& cluster_id, const RestoreFlags& flags) {
+                          const kv::v1::GetClusterStateResponse& cluster,
+                          const RestoreFlags& flags) {
   const RestoreOptions& options = flags.options;
   const Manifest& manifest = choice.snapshots.front().manifest;
   ASSIGN_OR_RETURN(const kv::v1::Access saved, SavedAccess(manifest, options.identity));
@@ -131,8 +152,9 @@ absl::Status RestoreUsers(Context& context, ClusterLink* link, const Choice& cho
   ASSIGN_OR_RETURN(const auto now, saved.users().empty()
                                        ? absl::StatusOr<kv::v1::Access>(shown.access())
                                        : link->Call(kv::v1::ExportAccessRequest()));
-  ASSIGN_OR_RETURN(const auto changes,
-                   AccessToAdd(saved, now, manifest.cluster_id() == cluster_id, flags.revived));
+  ASSIGN_OR_RETURN(
+      const auto changes,
+      AccessToAdd(saved, now, manifest.cluster_id() == cluster.cluster_id(), flags.revived));
   const std::string kind_column = options.dry_run ? "would add" : "added";
   RowList rows({kind_column, "of", "what"});
   absl::Status status;
@@ -150,6 +172,11 @@ absl::Status RestoreUsers(Context& context, ClusterLink* link, const Choice& cho
     rows.Add({{"kind", row[0], kind_column},
               {"of", row[1], "of", Printable(row[1])},
               {"what", row[2], "what", Printable(row[2])}});
+  }
+  const auto settings =
+      status.ok() ? RestoreSettings(link, manifest, cluster, options.dry_run) : status;
+  if (status = settings.status(); status.ok() && !settings->empty()) {
+    rows.Add({{"kind", "settings", kind_column}, {"of", "cluster"}, {"what", *settings}});
   }
   context.Print(rows.table(),
                 {{"time", manifest.time()}, {"dry_run", options.dry_run}, {"added", rows.json()}});
@@ -176,8 +203,9 @@ absl::Status RestoreKeyspaces(Context& context, BackupRun& run, ClusterLink* lin
     backups.insert(store->Locate(snapshot.backup));
     const auto access = options.keyspace.empty() ? SavedAccess(snapshot.manifest, options.identity)
                                                  : kv::v1::Access();
-    if (access.ok() && access->users_size() + access->rules_size() > 0) {
-      more = " It also has users or quotas, which `kvctl restore --users` adds.";
+    if ((access.ok() && access->users_size() + access->rules_size() > 0) ||
+        (options.keyspace.empty() && snapshot.manifest.has_settings())) {
+      more = " It also has users, quotas or settings, which `kvctl restore --users` adds.";
     }
   }
   context.Remark(fmt::format("{} from {}.{}",
@@ -202,7 +230,7 @@ absl::Status RunRestore(Context& context, BackupRun& run, const RestoreFlags& fl
   const auto now = [link] { return link->WallNow(); };
   ASSIGN_OR_RETURN(const Choice choice, ChooseSnapshots(*store, wanted, cluster.cluster_id(), now));
   AnnounceChoice(*link, choice, cluster.cluster_id());
-  return RestoreUsers(context, link, choice, cluster.cluster_id(), flags);
+  return RestoreUsers(context, link, choice, cluster, flags);
 }
 
 absl::Status RunClone(Context& context, BackupRun& run, const CloneFlags& flags) {
@@ -286,7 +314,8 @@ void AddRestoreCommand(Command& root) {
             "the source's highest era, if its cluster state was recovered after the backup")
       .NoEnvironment();
   AddRateFlag(restore, &flags.bytes_per_second);
-  restore.Flag("--users", &flags.users, "add the missing users, grants and quotas, and no keyspace")
+  restore
+      .Flag("--users", &flags.users, "add missing users, grants, quotas and settings; no keyspace")
       .NoEnvironment()
       .Excludes({"KEYSPACE", "--as", "--partitions", "--replicas", "--scripts", "--era-above"});
   restore
