@@ -284,6 +284,21 @@ class BackupTest(ClusterTest):
         self.kvctl("restore", GOLDEN, "orders", "--as", "earlier", "--at", first, "--freeze-ttls")
         self.assertEqual(self.kvctl("get", "earlier", "gone").json()["value"], "soon")
 
+    def test_a_restored_keyspace_has_a_lease_only_if_it_was_chosen(self):
+        def lease_of(name):
+            return self.kvctl("keyspace", "describe", name).json()["lease"]
+
+        self.start(1)
+        # In that release the lease was on by default.
+        self.kvctl("restore", GOLDEN, "orders", "--freeze-ttls")
+        self.assertEqual(lease_of("orders"), "off")
+        self.cluster.create_keyspace("chosen", "--lease", "on")
+        self.kvctl("backup", "create", self.store)
+
+        self.start(1)
+        self.kvctl("restore", self.store)
+        self.assertEqual([lease_of("orders"), lease_of("chosen")], ["off", "on"])
+
     def test_keys_that_have_expired_since_come_back_only_with_the_flag(self):
         self.start(1)
         for name in ("raft", "quorum"):
