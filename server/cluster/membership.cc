@@ -270,7 +270,12 @@ void Membership::ApplyView(const ClusterView& view) {
   }
   parts_.addresses->SetState(state);
   parts_.host->SetFeatureLevel(view.feature_level());
-  parts_.host->SetReplicas(SpecsOf(state, view.self()));
+  if (!had_hints_.has_value()) {
+    had_hints_ = parts_.data != nullptr &&
+                 parts_.data->LoadMeta(HintOwnerOf(view.self())).value_or(std::nullopt).has_value();
+  }
+  had_hints_ = *had_hints_ || KeepsHints(state);
+  parts_.host->SetReplicas(SpecsOf(state, view.self(), *had_hints_));
 }
 
 std::set<std::string> Membership::KnownAddresses(const ClusterView* view) const {

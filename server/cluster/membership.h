@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -131,6 +132,9 @@ class Membership : public EnvelopeReceiver, public ReplicaListener, public ViewL
   const Parts parts_;
   const std::vector<std::string> join_;
   const Duration tick_interval_;
+  // A hint store that has run here goes on, or the hints of the last sloppy keyspace would never be
+  // deleted, nor its log truncated. Unset before the first view.
+  std::optional<bool> had_hints_;
   ViewListener* listener_ = nullptr;  // constant after Start
   RedisLeaderGossip redis_leaders_;
 

@@ -102,7 +102,12 @@ bool HintedHandoff::IsDue(const ClusterView& view) const {
 
 void HintedHandoff::Tick() {
   const auto view = parts_.view->Get();
-  if (view != nullptr && KeepsHints(view->state()) && scope_.empty() && IsDue(*view)) {
+  // The store outlasts the last sloppy keyspace, whose hints must still be deleted.
+  const auto has_store = [&] {
+    return KeepsHints(view->state()) ||
+           !parts_.host->LeaderOf(GroupOfOwner(HintOwnerOf(view->self()))).IsZero();
+  };
+  if (view != nullptr && has_store() && scope_.empty() && IsDue(*view)) {
     scope_.Spawn(RunPass(view));
   }
 }

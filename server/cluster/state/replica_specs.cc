@@ -183,13 +183,14 @@ bool KeepsHints(const internal::v1::ClusterState& state) {
   });
 }
 
-std::vector<ReplicaSpec> SpecsOf(const internal::v1::ClusterState& state, NodeId node_id) {
+std::vector<ReplicaSpec> SpecsOf(const internal::v1::ClusterState& state, NodeId node_id,
+                                 bool had_hints) {
   std::vector<ReplicaSpec> specs;
   const internal::v1::NodeRecord* const node = FindNode(state, node_id);
   if (node != nullptr && node->node().removed()) {
     return specs;
   }
-  if (KeepsHints(state)) {
+  if (had_hints || KeepsHints(state)) {
     specs.push_back(HintSpecOf(node_id));
   }
   const std::set<NodeId> removed = RemovedNodesOf(state);

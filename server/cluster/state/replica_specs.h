@@ -20,9 +20,10 @@ inline constexpr ReplicaId kFounderMetaReplica{1};
 inline constexpr size_t kMetaFounders = 1;
 
 // Returns the replicas that the state places on the node, by group, including its meta replica, its
-// hint store, and both sides of open moves. A removed node has none.
+// hint store, and both sides of open moves. A removed node has none. The hint store is there while
+// a keyspace needs it, or if `had_hints`.
 [[nodiscard]] std::vector<ReplicaSpec> SpecsOf(const internal::v1::ClusterState& state,
-                                               NodeId node_id);
+                                               NodeId node_id, bool had_hints = false);
 // Returns the replica that stores a node's hints. It belongs to no partition (hint_store.h).
 [[nodiscard]] constexpr ReplicaId HintOwnerOf(NodeId node_id) {
   return ReplicaId(kFirstPermanentReplica.value() | node_id.value());

@@ -173,7 +173,20 @@ TEST_F(SloppyTest, hint_survives_restart) {
   EXPECT_TRUE(AwaitBrought());
 }
 
-// Nodes keep nothing for others while no keyspace is sloppy, and begin again with the next one.
+TEST_F(SloppyTest, TheHintsOfTheLastOneAreDeletedWithIt) {
+  Crash(owners_[0]);
+  Crash(owners_[1]);
+  ASSERT_GE(Put("v1").receipt.stand_ins.size(), 1u);
+  // One owner stays away, so the hints stay too. The meta group may need the other.
+  Start(owners_[0]);
+  scheduler_.RunFor(seconds(5));
+  ASSERT_EQ(cluster_.Sum("quorate_hints_brought_total"), 0u);
+  const auto dropped = Await<client::DropKeyspaceResult>(
+      [&](auto done) { client_.core().DropKeyspace(kSloppy, {}, done); });
+  ASSERT_TRUE(dropped.ok()) << dropped.status;
+  EXPECT_TRUE(AwaitBrought());
+}
+
 TEST_F(SloppyTest, TheNextKeyspaceHasStandInsAsWell) {
   for (int round = 0; round < 2; ++round) {
     Crash(owners_[0]);
