@@ -348,6 +348,15 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} refuses new values for lack of disk space"
           action: Delete keys, drop and purge a keyspace, or add nodes or disk space.
+      - alert: QuorateErasureWaits
+        expr: quorate_erasure_owed_seconds > 0
+        for: 6h
+        labels: {severity: warning}
+        annotations:
+          summary: "The files of {{ $labels.instance }} have held purged data for over six hours"
+          action: >-
+            Its log lines file_eraser/waits say why. End a backup or scan that began before the
+            purge, or free disk space.
       - alert: QuorateNodeSlow
         expr: quorate_node_slow == 1
         for: 5m

@@ -39,16 +39,25 @@ void DropPlacedReplicas(const internal::v1::ClusterState& state, std::set<Replic
 
 }  // namespace
 
-FileEraser::FileEraser(const Parts& parts) : parts_(parts) {
+FileEraser::FileEraser(const Parts& parts)
+    : parts_(parts),
+      owed_seconds_(parts.metrics->GetGauge(
+          {.name = "quorate_erasure_owed_seconds",
+           .help = "How long purged data has waited to leave the files here; 0: none waits."})) {
   poller_.StartAt(parts_.loop, parts_.clock->Now() + kPollInterval, [this] { return Poll(); });
 }
 
 PeriodicTask::NextRun FileEraser::Poll() {
+  const auto publish = [this](MonotonicTime now) {
+    owed_seconds_.Set((now - owed_since_.value_or(now)) / std::chrono::seconds(1));
+  };
   const MonotonicTime begun = parts_.clock->Now();
+  publish(begun);  // an erasure may take long
   if (const absl::Status status = Advance(); !status.ok()) {
     LogInfo("file_eraser/waits", {{"reason", std::string(status.message())}});
   }
   const MonotonicTime now = parts_.clock->Now();
+  publish(now);
   return now + std::max<Duration>(kPollInterval, kRestPerErasure * (now - begun));
 }
 
@@ -74,24 +83,38 @@ absl::StatusOr<std::optional<FileEraser::Debt>> FileEraser::FindDebt() const {
   return debt;
 }
 
+absl::Status FileEraser::NoteDebt() {
+  ASSIGN_OR_RETURN(std::optional<Debt> debt, FindDebt());
+  const MonotonicTime now = parts_.clock->Now();
+  if (!debt || (debt->keyspaces == erased_once_ && now < repeat_at_)) {
+    owed_since_.reset();
+  } else if (debt != paid_) {
+    noted_ = std::move(debt);
+    mark_ = MarkRemovals(*parts_.data);
+    owed_since_ = owed_since_.value_or(now);
+  }
+  return absl::OkStatus();
+}
+
 absl::Status FileEraser::Advance() {
   if (!noted_) {
-    ASSIGN_OR_RETURN(std::optional<Debt> debt, FindDebt());
-    if (debt != paid_) {
-      noted_ = std::move(debt);
-      mark_ = MarkRemovals(*parts_.data);
-    }
+    return NoteDebt();
+  }
+  RETURN_IF_ERROR(
+      EraseRemovedRecords(mark_, kFirstPermanentReplica, parts_.data, *parts_.log, parts_.space));
+  paid_ = std::exchange(noted_, std::nullopt);
+  if (!paid_->strays.empty()) {
+    LogInfo("file_eraser/waits", {{"reason", "replicas were still being removed"}});
     return absl::OkStatus();
   }
-  RETURN_IF_ERROR(EraseRemovedRecords(mark_, parts_.data, *parts_.log, parts_.space));
-  if (noted_->strays.empty()) {
-    RETURN_IF_ERROR(
-        parts_.log->PutNodeRecord(kErasedRecordName, std::to_string(noted_->keyspaces)));
-    LogInfo("file_eraser/erased", {{"keyspaces", noted_->keyspaces}});
-  } else {
-    LogInfo("file_eraser/waits", {{"reason", "replicas were still being removed"}});
+  const uint64_t keyspaces = paid_->keyspaces;
+  paid_.reset();
+  owed_since_.reset();
+  LogInfo("file_eraser/erased", {{"keyspaces", keyspaces}});
+  if (std::exchange(erased_once_, keyspaces) == keyspaces) {
+    return parts_.log->PutNodeRecord(kErasedRecordName, std::to_string(keyspaces));
   }
-  paid_ = std::exchange(noted_, std::nullopt);
+  repeat_at_ = parts_.clock->Now() + (2 * parts_.log_age_max);
   return absl::OkStatus();
 }
 

@@ -11,6 +11,7 @@
 #include "common/periodic_task.h"
 #include "raft/types.h"
 #include "server/cluster/state/cluster_view.h"
+#include "server/runtime/metrics.h"
 #include "server/runtime/runtime.h"
 
 namespace quorate {
@@ -27,6 +28,9 @@ class LogStore;
 // removed here, since the node does not remember whose they were. It works a tenth of the time at
 // most.
 //
+// The logs of other groups hold such data too, until they are truncated by age: hints, and what
+// transactions have read. So each erasure is repeated after that, and only then recorded.
+//
 // Owned by the node. It must outlive its loop, which it blocks during an erasure.
 class FileEraser {
  public:
@@ -42,6 +46,8 @@ class FileEraser {
     DataStore* data;
     LogStore* log;
     DiskSpace* space;
+    MetricsRegistry* metrics;
+    Duration log_age_max;  // ReplicaHost::Options::log_age_max
   };
 
   explicit FileEraser(const Parts& parts);
@@ -63,11 +69,16 @@ class FileEraser {
   [[nodiscard]] absl::StatusOr<std::optional<Debt>> FindDebt() const;
   // Notes a debt, or erases what an earlier poll has noted. The pause lets short reads end.
   absl::Status Advance();
+  absl::Status NoteDebt();
 
   const Parts parts_;
+  Gauge& owed_seconds_;
+  std::optional<MonotonicTime> owed_since_;
   std::optional<Debt> noted_;
   uint64_t mark_ = 0;         // follows the removals that `noted_` has seen
   std::optional<Debt> paid_;  // by the last erasure; repeating it would gain nothing
+  uint64_t erased_once_ = 0;  // Debt::keyspaces of the last erasure without strays
+  MonotonicTime repeat_at_{};
   PeriodicTask poller_;
 };
 

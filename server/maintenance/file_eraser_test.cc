@@ -13,6 +13,7 @@
 #include <utility>
 
 #include "common/testing/manual_loops.h"
+#include "server/replication/permanent_replica.h"
 #include "server/storage/data_store.h"
 #include "server/storage/disk_space.h"
 #include "server/storage/log_store.h"
@@ -47,7 +48,9 @@ class FileEraserTest : public testing::Test {
                                       .view = &view_,
                                       .data = data_.get(),
                                       .log = log_.get(),
-                                      .space = &space_});
+                                      .space = &space_,
+                                      .metrics = &metrics_,
+                                      .log_age_max = std::chrono::minutes(10)});
   }
   void Publish(bool is_purged) {
     internal::v1::ClusterState state;
@@ -97,7 +100,6 @@ class FileEraserTest : public testing::Test {
     ASSERT_TRUE(log_->DestroyGroup(GroupId(kPurged)).ok());
     ASSERT_TRUE(data_->DestroyReplica(ReplicaId(kPurged)).ok());
   }
-  // The data store's MANIFEST may keep keys, so it is searched only for other texts.
   [[nodiscard]] std::set<std::string> FilesWith(const std::string& text) const {
     for (rocksdb::DB* const db : {data_->rocks(), log_->rocks()}) {
       EXPECT_TRUE(db->PauseBackgroundWork().ok());  // waits for the deletion of old files
@@ -106,7 +108,7 @@ class FileEraserTest : public testing::Test {
     std::set<std::string> files;
     for (const auto& file : std::filesystem::recursive_directory_iterator(folder_.Sub(""))) {
       const std::string path = file.path().string();
-      if (!file.is_regular_file() || (text == "secret-key" && path.contains("data/MANIFEST"))) {
+      if (!file.is_regular_file()) {
         continue;
       }
       std::ostringstream bytes;
@@ -126,11 +128,13 @@ class FileEraserTest : public testing::Test {
     return left;
   }
   void WaitAMinute() { time_.RunFor(std::chrono::seconds(61)); }
+  void WaitForTheRepetition() { time_.RunFor(std::chrono::minutes(21)); }
 
   TestFolder folder_;
   ManualScheduler time_;
   ManualLoop loop_{&time_};
   PublishedView view_;
+  MetricsRegistry metrics_;
   DiskSpace space_{Runtime(), DiskSpace::Options{.folder = folder_.Sub("unknown")}};
   std::unique_ptr<LogStore> log_ = LogStore::Open(Plain("log")).value();
   std::unique_ptr<DataStore> data_ = DataStore::Open(Plain("data")).value();
@@ -176,8 +180,37 @@ TEST_F(FileEraserTest, AnOlderSnapshotOnlyDelaysTheErasure) {
     Publish(/*is_purged=*/true);
     Remove();
     WaitAMinute();
+    EXPECT_EQ(metrics_.Sum("quorate_erasure_owed_seconds"), 45);
   }
   WaitAMinute();
+  EXPECT_EQ(SecretsLeft(), 0);
+  EXPECT_EQ(metrics_.Sum("quorate_erasure_owed_seconds"), 0);
+}
+
+TEST_F(FileEraserTest, ForgottenHintsLeaveTheFilesAndTheOthersStay) {
+  Put(kFirstPermanentReplica.value(), "secret-key", "secret-value");
+  Put(kFirstPermanentReplica.value(), "key", "other-value");
+  ASSERT_TRUE(data_->rocks()->CompactRange({}, nullptr, nullptr).ok());
+  ApplyBatch forget;
+  forget.DeleteValue(kFirstPermanentReplica, "secret-key");
+  ASSERT_TRUE(data_->Apply(forget).ok());
+  Publish(/*is_purged=*/true);
+  ASSERT_EQ(SecretsLeft(), 2);
+  WaitAMinute();
+  EXPECT_EQ(SecretsLeft(), 0);
+  EXPECT_FALSE(FilesWith("other-value").empty());
+}
+
+TEST_F(FileEraserTest, WhatAnotherLogHeldLeavesTheFilesOnceThatIsTruncatedEvenAfterARestart) {
+  Append(kOther, 1, "secret-small");
+  Append(kOther, 2, "other-recent");
+  Publish(/*is_purged=*/true);
+  WaitAMinute();
+  Restart();
+  WaitAMinute();
+  ASSERT_TRUE(log_->Append({{.group = GroupId(kOther), .drop_to = raft::LogIndex(1)}}).ok());
+  ASSERT_EQ(SecretsLeft(), 1);
+  WaitForTheRepetition();
   EXPECT_EQ(SecretsLeft(), 0);
 }
 
@@ -186,6 +219,7 @@ TEST_F(FileEraserTest, AFinishedErasureIsNotRepeatedAfterARestart) {
   Publish(/*is_purged=*/true);
   Remove();
   WaitAMinute();
+  WaitForTheRepetition();
   const std::set<std::string> before = FilesWith("other-recent");
   Restart();
   WaitAMinute();
@@ -198,6 +232,7 @@ TEST_F(FileEraserTest, DataFilesWithoutRemovedRecordsAreNotRewritten) {
   const std::set<std::string> before = FilesWith("other-value");
   Publish(/*is_purged=*/true);
   WaitAMinute();
+  WaitForTheRepetition();
   EXPECT_EQ(log_->GetNodeRecord("erased").value(), "1");
   EXPECT_EQ(FilesWith("other-value"), before);
 }

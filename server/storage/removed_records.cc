@@ -1,9 +1,12 @@
 #include "server/storage/removed_records.h"
 
+#include <rocksdb/convenience.h>
 #include <rocksdb/db.h>
+#include <rocksdb/env.h>
 #include <rocksdb/metadata.h>
 #include <rocksdb/perf_context.h>
 #include <rocksdb/perf_level.h>
+#include <rocksdb/sst_file_writer.h>
 
 #include <algorithm>
 #include <string>
@@ -38,7 +41,7 @@ bool HasHiddenRecords(rocksdb::DB* db, const std::string& begin, const std::stri
          rocksdb::get_perf_context()->internal_delete_skipped_count != skipped;
 }
 
-absl::Status EraseBetweenReplicas(DataStore* data, DiskSpace* space) {
+absl::Status EraseFromDataFiles(ReplicaId first_shared, DataStore* data, DiskSpace* space) {
   RETURN_IF_ERROR(data->Flush());
   ASSIGN_OR_RETURN(const std::vector<ReplicaId> replicas, data->ListReplicas());
   const auto erase = [data, space](const std::string& begin, const std::string& end) {
@@ -49,8 +52,32 @@ absl::Status EraseBetweenReplicas(DataStore* data, DiskSpace* space) {
   std::string behind = ReplicaEnd(kStoreRecords);
   for (const ReplicaId replica : replicas) {
     RETURN_IF_ERROR(erase(std::exchange(behind, ReplicaEnd(replica)), ReplicaBegin(replica)));
+    if (replica >= first_shared) {
+      RETURN_IF_ERROR(space->Compact(DiskSpace::Store::kData, ReplicaBegin(replica), behind));
+    }
   }
   return erase(behind, std::string(kRecordPrefixSize, '\xff'));
+}
+
+// The MANIFEST names the first and last key of every file that there ever was. RocksDB begins a new
+// one only at the first change after it has outgrown its limit, which is fixed while the store is
+// open. So this adds a file whose key is that long, and deletes it. The file has only a tombstone
+// behind all records, so one that a crash leaves does no harm.
+absl::Status BeginNewManifest(rocksdb::DB* db) {
+  const rocksdb::Options options = db->GetOptions();
+  const std::string padding(options.max_manifest_file_size / 2, '\xff');
+  const rocksdb::Slice key(padding);
+  const std::string path = db->GetName() + "/padding";
+  rocksdb::SstFileWriter writer(rocksdb::EnvOptions(options), options);
+  rocksdb::Status status = writer.Open(path);
+  status = status.ok() ? writer.Delete(key) : status;
+  status = status.ok() ? writer.Finish() : status;
+  status = status.ok() ? db->IngestExternalFile({path}, {}) : status;
+  options.env->DeleteFile(path).PermitUncheckedError();
+  if (status.ok()) {
+    status = rocksdb::DeleteFilesInRange(db, db->DefaultColumnFamily(), &key, &key);
+  }
+  return StatusFromRocks(status, "begin a new MANIFEST");
 }
 
 std::vector<rocksdb::BlobMetaData> BlobFilesOf(rocksdb::DB* db) {
@@ -80,8 +107,8 @@ absl::Status RewriteLogStore(rocksdb::DB* db, DiskSpace* space) {
 
 uint64_t MarkRemovals(const DataStore& data) { return data.rocks()->GetLatestSequenceNumber(); }
 
-absl::Status EraseRemovedRecords(uint64_t mark, DataStore* data, const LogStore& log,
-                                 DiskSpace* space) {
+absl::Status EraseRemovedRecords(uint64_t mark, ReplicaId first_shared, DataStore* data,
+                                 const LogStore& log, DiskSpace* space) {
   RETURN_IF_ERROR(log.Health());
   // The flushes could fill the disk, and the reclaimer needs the loop to make room.
   if (space->state().level != DiskLevel::kHasRoom) {
@@ -92,7 +119,8 @@ absl::Status EraseRemovedRecords(uint64_t mark, DataStore* data, const LogStore&
   if (oldest != 0 && oldest < mark) {
     return absl::UnavailableError("a backup, copy or scan that began earlier is still reading");
   }
-  RETURN_IF_ERROR(EraseBetweenReplicas(data, space));
+  RETURN_IF_ERROR(EraseFromDataFiles(first_shared, data, space));
+  RETURN_IF_ERROR(BeginNewManifest(data->rocks()));
   return RewriteLogStore(log.rocks(), space);
 }
 

@@ -5,6 +5,7 @@
 #include <cstdint>
 
 #include "absl/status/status.h"
+#include "raft/types.h"
 
 namespace quorate {
 
@@ -15,11 +16,13 @@ class LogStore;
 // Returns a mark that follows all removals from the data store so far.
 [[nodiscard]] uint64_t MarkRemovals(const DataStore& data);
 
-// Rewrites the data files that hold records of replicas destroyed before `mark`, and the whole log
-// store, whose write-ahead and blob files mix all groups. Blocks on the disk. After any error it
-// may be called again. It fails before doing anything while a snapshot from before `mark` is open.
-absl::Status EraseRemovedRecords(uint64_t mark, DataStore* data, const LogStore& log,
-                                 DiskSpace* space);
+// Rewrites the data files that hold records of replicas destroyed before `mark`, the data store's
+// MANIFEST, and the whole log store, whose write-ahead and blob files mix all groups. It also
+// compacts the replicas from `first_shared` on, which hold records of many keyspaces. Blocks on the
+// disk. After any error it may be called again. It fails before doing anything while a snapshot
+// from before `mark` is open.
+absl::Status EraseRemovedRecords(uint64_t mark, ReplicaId first_shared, DataStore* data,
+                                 const LogStore& log, DiskSpace* space);
 
 }  // namespace quorate
 
