@@ -1,7 +1,10 @@
 // The admin API: moves of replicas, recovery from one of them, draining of nodes, transfers of
 // leadership.
 #include <algorithm>
+#include <functional>
+#include <string>
 #include <utility>
+#include <vector>
 
 #include "common/status_macros.h"
 #include "fmt/format.h"
@@ -11,6 +14,7 @@
 #include "server/admin/last_copies.h"
 #include "server/cluster/planning/reconciler.h"
 #include "server/cluster/state/cluster_state.h"
+#include "server/cluster/state/cluster_state_hidden.h"
 #include "server/cluster/state/cluster_state_moves.h"
 #include "server/cluster/state/keyspace_policy.h"
 #include "server/cluster/state/state_lookup.h"
@@ -114,11 +118,29 @@ absl::StatusOr<std::optional<ClusterCommand>> PlanRecovery(
   return command;
 }
 
-// Dropped keyspaces are left out, since one that cannot move is purged.
-auto PlanMovesOfLiveData(ClusterState state, const NodeObservations& observed, NodeId node) {
+// Former partitions are left out, since they are purged if they cannot move.
+absl::StatusOr<std::vector<ReplicaMove>> PlanMovesOfUserData(ClusterState state,
+                                                             const NodeObservations& observed,
+                                                             NodeId node) {
   auto& keyspaces = *state.mutable_keyspaces();
-  keyspaces.erase(std::remove_if(keyspaces.begin(), keyspaces.end(), IsKept), keyspaces.end());
-  return PlanMoves(state, observed, node);
+  const auto leave_out = [&keyspaces](auto is_left_out) {
+    keyspaces.erase(std::remove_if(keyspaces.begin(), keyspaces.end(), is_left_out),
+                    keyspaces.end());
+  };
+  leave_out([](const kv::v1::Keyspace& each) { return IsKept(each) && !IsDropped(each); });
+  auto moves = PlanMoves(state, observed, node);
+  if (moves.ok()) {
+    return moves;
+  }
+  // The likeliest obstacle is named: the one that needs the most nodes.
+  auto kept = KeptForUsers(state);
+  std::ranges::stable_sort(kept, std::greater(),
+                           [](const kv::v1::Keyspace* each) { return each->policy().replicas(); });
+  const std::string advice = AdviceToPurge(kept);
+  leave_out(IsKept);
+  // A purge cannot be undone, so a keyspace in use that is in the way is reported first.
+  RETURN_IF_ERROR(PlanMoves(state, observed, node).status());
+  return absl::FailedPreconditionError(std::string(moves.status().message()) + advice);
 }
 
 absl::StatusOr<std::optional<ClusterCommand>> PlanLeaderDrain(
@@ -166,7 +188,7 @@ absl::StatusOr<std::optional<ClusterCommand>> PlanNodeState(const ClusterState& 
   // A live node whose replicas fit nowhere else would drain for ever. For a dead node, the replicas
   // that do fit are still rebuilt.
   if (!asked.undo() && alive) {
-    if (const auto moves = PlanMovesOfLiveData(std::move(tried), observed, NodeId(asked.node_id()));
+    if (const auto moves = PlanMovesOfUserData(std::move(tried), observed, NodeId(asked.node_id()));
         !moves.ok()) {
       return InvalidField("node_id", std::string(moves.status().message()));
     }
@@ -185,7 +207,7 @@ void AddPlannedMoves(const ClusterState& state, const NodeObservations& observed
     planned->set_from_node(node_id.value());
     planned->set_to_node(meta->to_nodes_size() > 0 ? meta->to_nodes(0) : 0);
   }
-  const auto moves = PlanMovesOfLiveData(state, observed, node_id);
+  const auto moves = PlanMovesOfUserData(state, observed, node_id);
   if (!moves.ok()) {
     return;
   }

@@ -13,6 +13,7 @@
 #include "server/cluster/planning/replacements.h"
 #include "server/cluster/planning/step_list.h"
 #include "server/cluster/state/cluster_state.h"
+#include "server/cluster/state/cluster_state_hidden.h"
 #include "server/cluster/state/cluster_state_moves.h"
 #include "server/cluster/state/cluster_state_policy.h"
 
@@ -67,6 +68,10 @@ void SurveyBlocked(const Keyspace* keyspace, const PartitionPlacement& placement
           keyspace == nullptr ? "the cluster state"
                               : fmt::format("{}/{}", keyspace->name(), placement.partition()),
           blocked.why);
+    }
+    if (keyspace != nullptr && IsKeptForUser(*keyspace) &&
+        !std::ranges::contains(drain.dropped, keyspace)) {
+      drain.dropped.push_back(keyspace);
     }
   });
   if (!placement.coming().empty() && !WhyMoveCannotEnd(keyspace, placement, nodes).empty()) {
@@ -216,7 +221,8 @@ OpenTask TaskOfDrain(NodeId node, const TaskSurvey::Drain& drain, bool replaced)
   open.task.set_stuck(drain.blocked > 0);
   open.task.set_waits_for(
       drain.blocked > 0
-          ? fmt::format("{} of its replicas cannot leave; {}", drain.blocked, drain.first_why)
+          ? fmt::format("{} of its replicas cannot leave; {}{}", drain.blocked, drain.first_why,
+                        AdviceToPurge(drain.dropped))
           : fmt::format("its replicas leave, {} at a time for each node", kMovesPerNodeMax));
   return open;
 }
@@ -372,6 +378,11 @@ TaskSurvey SurveyTasks(const ClusterView& view, const NodeObservations& observed
   }
   SurveyNodesToReplace(state, observed, &survey);
   const DiskCapacities disks(state, observed);
+  for (auto& [node, drain] : survey.drains) {
+    if (drain.dropped.empty() && disks.IsTight()) {
+      drain.dropped = KeptForUsers(state);
+    }
+  }
   const ClusterNeeds needs = NeedsOf(nodes, disks);
   const std::vector<Replacement> replacements = ReplacementsFor(nodes, needs);
   SurveyQueued(replacements, nodes, &survey);

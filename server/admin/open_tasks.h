@@ -29,6 +29,8 @@ struct TaskSurvey {
     uint64_t replicas = 0;
     uint64_t blocked = 0;  // included in `replicas`
     std::string first_why{};
+    // The kept keyspaces that cannot leave, or else those that take space where it is short.
+    std::vector<const kv::v1::Keyspace*> dropped{};
   };
   struct Blocked {
     uint64_t group_id = 0;

@@ -71,6 +71,20 @@ TEST_F(TasksTest, AMoveTellsItsBytesAndIsForgottenWhenItEnds) {
   EXPECT_EQ(history_.size(), 0);
 }
 
+TEST_F(TasksTest, ADrainNamesTheDroppedKeyspaceThatHoldsItUp) {
+  Begin(3, 2);
+  ClusterCommand drop;
+  drop.mutable_drop_keyspace()->set_name("orders");
+  drop.mutable_drop_keyspace()->set_keyspace_id(1);
+  drop.mutable_drop_keyspace()->set_keep_ms(1000);
+  Apply(drop);
+  Drain(3);
+  const kv::v1::Task task = OneAfter(kMinute, kv::v1::TASK_KIND_DRAIN);
+  EXPECT_TRUE(task.stuck());
+  EXPECT_THAT(task.waits_for(),
+              ::testing::EndsWith("`kvctl keyspace purge orders~1` erases it for good"));
+}
+
 TEST_F(TasksTest, BalancingTellsTheTimeLeftByItsPaceWithoutTheWait) {
   Begin(6, 8);
   Run();

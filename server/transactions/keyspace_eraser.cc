@@ -112,9 +112,7 @@ uint64_t KeyspaceEraser::NextToPurgeEarly(const ClusterView& view) {
   }
   next_early_purge_ = now + kEarlyPurgeInterval;
   const auto awaited = std::exchange(awaited_, std::nullopt);
-  const auto early = NextEarlyPurge(view, report->observed, [this](uint64_t keyspace_id) {
-    return membership_->quotas().StoredBytes(keyspace_id).value_or(0);
-  });
+  const auto early = NextEarlyPurge(view, report->observed);
   if (!early) {
     return 0;
   }

@@ -20,11 +20,11 @@ namespace quorate {
 [[nodiscard]] absl::StatusOr<std::optional<internal::v1::ClusterCommand>> PlanPurge(
     const internal::v1::ClusterState& state, const kv::v1::PurgeKeyspaceRequest& request);
 
-// Runs on the meta leader. It ends the retention of keyspaces that are in the way (early_purge.h)
-// or whose parent is gone, and erases those that are no longer kept. A commit record may be all
-// that says that writes in other keyspaces must be applied. So it first closes each partition,
-// which then commits nothing more, and waits until none has such a record. A new leader begins
-// again.
+// Runs on the meta leader. It ends the retention of former partitions that are in the way
+// (early_purge.h) or whose parent is gone, and erases the keyspaces that are no longer kept. A
+// commit record may be all that says that writes in other keyspaces must be applied. So it first
+// closes each partition, which then commits nothing more, and waits until none has such a record.
+// A new leader begins again.
 //
 // Transactions owns it. It runs on the control loop.
 class KeyspaceEraser {

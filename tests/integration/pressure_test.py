@@ -50,7 +50,7 @@ class PressureTest(ClusterTest):
         nodes.start()
         self.assertEqual(nodes.kvctl_again("get", "config", "a", output="raw").output, "1")
         self.assert_code(DONE, nodes.kvctl_again("keyspace", "drop", "events", "--yes"))
-        nodes.kvctl_again("keyspace", "purge", "events")  # unless the nodes were faster
+        self.assert_code(DONE, nodes.kvctl_again("keyspace", "purge", "events"))
         wait_until(lambda: all(shutil.disk_usage(node.data_dir).free > DISK_BYTES * 0.6 for node in nodes.nodes),
                    PATIENCE_S, "the space returns")
         wait_until(lambda: nodes.kvctl("put", "config", "a", "2").code == DONE, PATIENCE_S, "values are taken")

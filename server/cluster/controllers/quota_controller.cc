@@ -7,6 +7,7 @@
 
 #include "server/cluster/controllers/known_sizes.h"
 #include "server/cluster/state/access.h"
+#include "server/cluster/state/cluster_state_hidden.h"
 #include "server/cluster/state/keyspace_policy.h"
 #include "server/cluster/state/state_lookup.h"
 #include "server/runtime/log.h"
@@ -60,8 +61,7 @@ void QuotaController::OnReport(const internal::v1::Envelope& envelope) {
   reported_[NodeId(envelope.from_node())] = DecodeReplicaSizes(envelope.stored_report());
 }
 
-QuotaController::Sum QuotaController::SumOf(const kv::v1::Keyspace& keyspace) const {
-  Sum sum;
+void QuotaController::AddSize(const kv::v1::Keyspace& keyspace, Sum* sum) const {
   for (const kv::v1::PartitionPlacement& placement : keyspace.partitions()) {
     std::vector<uint64_t> sizes;
     bool has_live_replica = false;
@@ -77,22 +77,28 @@ QuotaController::Sum QuotaController::SumOf(const kv::v1::Keyspace& keyspace) co
       }
     }
     std::sort(sizes.begin(), sizes.end());
-    sum.bytes += sizes.empty() ? 0 : sizes[(sizes.size() - 1) / 2];
-    sum.complete = sum.complete && (!sizes.empty() || !has_live_replica);
+    sum->bytes += sizes.empty() ? 0 : sizes[(sizes.size() - 1) / 2];
+    sum->complete = sum->complete && (!sizes.empty() || !has_live_replica);
   }
-  return sum;
 }
 
 void QuotaController::UpdateFullKeyspaces(const ClusterView& view) {
   const auto& before = view.state().full_keyspaces();
   std::vector<uint64_t> full;
   std::map<uint64_t, uint64_t> stored;
+  const auto kept = KeptForUsers(view.state());
   for (const kv::v1::Keyspace& keyspace : view.state().keyspaces()) {
     const uint64_t quota = RuleFor(view.access(), keyspace.name()).stored_bytes();
     if (quota == 0) {
       continue;
     }
-    const Sum sum = SumOf(keyspace);
+    Sum sum;
+    AddSize(keyspace, &sum);
+    for (const kv::v1::Keyspace* const dropped : kept) {
+      if (RulesOf(keyspace).holds_name && dropped->dropped_name() == RealName(keyspace.name())) {
+        AddSize(*dropped, &sum);
+      }
+    }
     if (sum.complete) {
       stored[keyspace.keyspace_id()] = sum.bytes;
     }

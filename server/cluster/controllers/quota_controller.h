@@ -20,7 +20,8 @@ namespace quorate {
 // Marks keyspaces that have reached their storage quota as full in the cluster state. Each node
 // periodically reports the sizes of its replicas of keyspaces with a quota to the meta leader. A
 // partition's size is the median over its live replicas, since one may be stuck, or zero if it has
-// none. While reports are missing, a keyspace can be marked full but not unmarked.
+// none. While reports are missing, a keyspace can be marked full but not unmarked. The dropped
+// keyspaces of its name count while they are kept, or dropping and creating would evade the quota.
 //
 // Owned by Membership. Runs on the control loop unless a method says otherwise.
 class QuotaController {
@@ -49,7 +50,7 @@ class QuotaController {
     bool complete = true;
   };
 
-  [[nodiscard]] Sum SumOf(const kv::v1::Keyspace& keyspace) const;
+  void AddSize(const kv::v1::Keyspace& keyspace, Sum* sum) const;
   void UpdateFullKeyspaces(const ClusterView& view);
   void Publish(std::map<uint64_t, uint64_t> stored) ABSL_LOCKS_EXCLUDED(mutex_);
 

@@ -1,6 +1,7 @@
 #include "server/cluster/planning/early_purge.h"
 
 #include <algorithm>
+#include <cstdint>
 #include <map>
 #include <set>
 #include <utility>
@@ -8,7 +9,6 @@
 
 #include "fmt/format.h"
 #include "server/cluster/planning/disk_capacities.h"
-#include "server/cluster/state/access.h"
 #include "server/cluster/state/keyspace_policy.h"
 
 namespace quorate {
@@ -20,6 +20,10 @@ using kv::v1::Keyspace;
 // the disk. On a full disk, a single key would pass the first test.
 constexpr uint64_t kFreeBytesPerKeptByteMax = 10;
 constexpr uint64_t kDiskBytesPerKeptByteMax = 1000;
+
+bool MayGoEarly(const Keyspace& keyspace) {
+  return IsKept(keyspace) && !RulesOf(keyspace).has_user_data;
+}
 
 // Returns whether the node could take a replica of the partition, given enough space.
 bool IsSpare(NodeId node, const NodeConditions& nodes,
@@ -89,20 +93,18 @@ std::set<NodeId> CrowdedNodes(const ClusterView& view, const NodeConditions& nod
   return crowded;
 }
 
-// Returns whether a keyspace that is not kept needs at least as many nodes.
+// Returns whether a keyspace that cannot be purged early needs at least as many nodes.
 bool AnotherNeedsAsManyNodes(const ClusterView& view, const Keyspace& kept) {
   return std::ranges::any_of(view.state().keyspaces(), [&kept](const Keyspace& other) {
-    return !IsKept(other) && other.policy().replicas() >= kept.policy().replicas();
+    return !MayGoEarly(other) && other.policy().replicas() >= kept.policy().replicas();
   });
 }
 
 std::string WhyPlacementEndsIt(const ClusterView& view, const NodeConditions& nodes,
                                const DiskCapacities& disks, const Keyspace& keyspace,
                                const std::set<NodeId>& crowded) {
-  const bool has_user_data = RulesOf(keyspace).has_user_data;
   for (const kv::v1::PartitionPlacement& placement : keyspace.partitions()) {
     int left = 0;
-    bool holds_up_a_node = false;
     for (const kv::v1::ReplicaRef& replica : placement.replicas()) {
       const kv::v1::Node& node = view.node(NodeId(replica.node_id()))->node();
       if (crowded.contains(NodeId(node.node_id()))) {
@@ -115,30 +117,19 @@ std::string WhyPlacementEndsIt(const ClusterView& view, const NodeConditions& no
       }
       const bool is_given_up = nodes.IsDrained(replica) && nodes.ObservationOf(replica).IsLost();
       left += node.removed() || is_given_up ? 0 : 1;
-      holds_up_a_node = holds_up_a_node || (is_given_up && !node.removed());
     }
-    // A user's data can be recovered from one replica. If a partition has none, its nodes are
-    // removed and it begins empty, which saves the other partitions.
-    const bool is_lost = IsQuorum(keyspace) ? left == 0 : 2 * left <= placement.replicas_size();
-    if (has_user_data ? left == 0 && holds_up_a_node : is_lost) {
+    if (IsQuorum(keyspace) ? left == 0 : 2 * left <= placement.replicas_size()) {
       return fmt::format("partition {} has lost too many replicas", placement.partition());
     }
   }
   return "";
 }
 
-std::optional<EarlyPurge> FirstInTheWay(const ClusterView& view, const NodeObservations& observed,
-                                        absl::FunctionRef<uint64_t(uint64_t)> stored_bytes) {
+std::optional<EarlyPurge> FirstInTheWay(const ClusterView& view, const NodeObservations& observed) {
   std::vector<const Keyspace*> kept;
-  std::map<std::string_view, std::pair<uint64_t /*bytes*/, int /*keyspaces*/>> by_name;
   for (const Keyspace& keyspace : view.state().keyspaces()) {
-    if (IsKept(keyspace)) {
+    if (MayGoEarly(keyspace)) {
       kept.push_back(&keyspace);
-    }
-    if (RulesOf(keyspace).has_user_data && !IsBeingErased(keyspace)) {
-      auto& [bytes, keyspaces] = by_name[RealName(keyspace.name())];
-      bytes += stored_bytes(keyspace.keyspace_id());
-      ++keyspaces;
     }
   }
   if (kept.empty()) {
@@ -149,11 +140,7 @@ std::optional<EarlyPurge> FirstInTheWay(const ClusterView& view, const NodeObser
   const NodeConditions nodes(view.state(), observed);
   const std::set<NodeId> crowded = CrowdedNodes(view, nodes, disks, kept);
   for (const Keyspace* const keyspace : kept) {
-    const uint64_t quota = RuleFor(view.access(), keyspace->name()).stored_bytes();
-    const auto [bytes, keyspaces] = by_name[keyspace->dropped_name()];
-    std::string why = quota != 0 && bytes > quota && keyspaces > 1 && IsDropped(*keyspace)
-                          ? "the keyspaces of its name exceed their storage quota"
-                          : WhyPlacementEndsIt(view, nodes, disks, *keyspace, crowded);
+    std::string why = WhyPlacementEndsIt(view, nodes, disks, *keyspace, crowded);
     if (!why.empty()) {
       return EarlyPurge{.keyspace = keyspace, .why = std::move(why)};
     }
@@ -163,9 +150,9 @@ std::optional<EarlyPurge> FirstInTheWay(const ClusterView& view, const NodeObser
 
 }  // namespace
 
-std::optional<EarlyPurge> NextEarlyPurge(const ClusterView& view, const NodeObservations& observed,
-                                         absl::FunctionRef<uint64_t(uint64_t)> stored_bytes) {
-  auto purge = FirstInTheWay(view, observed, stored_bytes);
+std::optional<EarlyPurge> NextEarlyPurge(const ClusterView& view,
+                                         const NodeObservations& observed) {
+  auto purge = FirstInTheWay(view, observed);
   if (!purge) {
     return purge;
   }
@@ -175,7 +162,7 @@ std::optional<EarlyPurge> NextEarlyPurge(const ClusterView& view, const NodeObse
     seen.disk = seen.disk.failed ? ReportedDisk() : seen.disk;
   }
   purge->rests_on_silence = true;
-  return FirstInTheWay(view, all_back, stored_bytes).value_or(*purge);
+  return FirstInTheWay(view, all_back).value_or(*purge);
 }
 
 }  // namespace quorate

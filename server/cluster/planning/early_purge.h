@@ -1,13 +1,12 @@
-// Decides when a dropped keyspace cannot be kept for its whole time. Keeping it must not make
-// anything fail that would work if it had been erased.
+// Decides when the former partitions of a repartitioned keyspace cannot be kept for their whole
+// time. Only watches read them, so they must not make anything else fail. A dropped keyspace is
+// never purged early, because nothing else has its data.
 #ifndef SERVER_CLUSTER_PLANNING_EARLY_PURGE_H_
 #define SERVER_CLUSTER_PLANNING_EARLY_PURGE_H_
 
-#include <cstdint>
 #include <optional>
 #include <string>
 
-#include "absl/functional/function_ref.h"
 #include "server/cluster/planning/node_conditions.h"
 #include "server/cluster/state/cluster_view.h"
 
@@ -20,11 +19,10 @@ struct EarlyPurge {
   bool rests_on_silence = false;
 };
 
-// Returns the oldest kept keyspace that is in the way of a drain, a filling disk or its name's
-// storage quota. `stored_bytes` gives the size that counts for the quota, by keyspace id. Pure.
-[[nodiscard]] std::optional<EarlyPurge> NextEarlyPurge(
-    const ClusterView& view, const NodeObservations& observed,
-    absl::FunctionRef<uint64_t(uint64_t keyspace_id)> stored_bytes);
+// Returns the oldest former partitions that are in the way of a drain or a filling disk, or have
+// lost too many replicas. Pure.
+[[nodiscard]] std::optional<EarlyPurge> NextEarlyPurge(const ClusterView& view,
+                                                       const NodeObservations& observed);
 
 }  // namespace quorate
 

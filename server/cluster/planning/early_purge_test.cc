@@ -5,7 +5,6 @@
 #include <memory>
 #include <string>
 
-#include "kv/v1/admin.pb.h"
 #include "server/cluster/planning/reconciler_fixture.h"
 
 namespace quorate {
@@ -22,6 +21,7 @@ class EarlyPurgeTest : public ReconcilerTest {
     drop.mutable_drop_keyspace()->set_keyspace_id(1);
     drop.mutable_drop_keyspace()->set_keep_ms(1000);
     Apply(drop);
+    state_.mutable_keyspaces(0)->set_copy_of(7);  // which makes them former partitions
   }
 
   // Node 1 has a disk of 100 GB.
@@ -30,11 +30,9 @@ class EarlyPurgeTest : public ReconcilerTest {
     Sight(1).sizes = std::make_shared<ReplicaBytes>(ReplicaBytes{
         {state_.keyspaces(0).partitions(0).replicas(0).incarnation(), kept_gigabytes * kGigabyte}});
   }
-  std::string Why(uint64_t stored_bytes = 0) {
+  std::string Why() {
     const ClusterView view(state_, NodeId(1));
-    const EarlyPurge purge = NextEarlyPurge(view, sights_, [&](uint64_t /*keyspace*/) {
-                               return stored_bytes;
-                             }).value_or(EarlyPurge());
+    const EarlyPurge purge = NextEarlyPurge(view, sights_).value_or(EarlyPurge());
     return purge.why + (purge.rests_on_silence ? ", if they stay away" : "");
   }
 };
@@ -80,19 +78,22 @@ TEST_F(EarlyPurgeTest, ForADrainThatLacksSpace) {
 }
 
 TEST_F(EarlyPurgeTest, FormerPartitionsThatHaveLostAMajority) {
-  state_.mutable_keyspaces(0)->set_copy_of(7);
   Drain(2, /*remove=*/true);
   EXPECT_EQ(Why(), "");
   Drain(3, /*remove=*/true);
   EXPECT_EQ(Why(), "partition 0 has lost too many replicas");
 }
 
-TEST_F(EarlyPurgeTest, NeverAUsersDataBecauseItsNodesWereRemoved) {
-  for (const uint64_t node : {2, 3, 1}) {
-    Lose(node);
-    Drain(node, /*remove=*/true);
-    EXPECT_EQ(Why(), "") << node;
+TEST_F(EarlyPurgeTest, NeverADroppedKeyspace) {
+  state_.mutable_keyspaces(0)->clear_copy_of();
+  SetSizes(/*free_gigabytes=*/0, /*kept_gigabytes=*/50);
+  EXPECT_EQ(Why(), "") << "for a full disk";
+  for (const uint64_t node : {3, 4, 5}) {
+    Drain(node);
   }
+  EXPECT_EQ(Why(), "") << "for a drain";
+  Sight(1) = Sight(2) = Sight(3) = {.gone = true, .replaced = true};
+  EXPECT_EQ(Why(), "") << "while its nodes may return";
 }
 
 TEST_F(EarlyPurgeTest, ForTheDrainOfADeadNodeUnlessANewNodeIsNeededAnyway) {
@@ -112,8 +113,6 @@ TEST_F(EarlyPurgeTest, WhenItHoldsUpTheReplacementOfDeadNodes) {
   Sight(2).replaced = true;
   EXPECT_EQ(Why(), "");
   Drain(3);
-  EXPECT_EQ(Why(), "") << "it can be recovered from node 1";
-  Sight(1) = Sight(2);
   EXPECT_EQ(Why(), "partition 0 has lost too many replicas, if they stay away");
   Sight(3) = {.alive = true};
   EXPECT_EQ(Why(), "");
@@ -125,19 +124,6 @@ TEST_F(EarlyPurgeTest, ForADrainWhoseOnlyDestinationsWereReplaced) {
   EXPECT_EQ(Why(), "");
   Sight(5) = Sight(4);
   EXPECT_EQ(Why(), "no node can take its replica from node 3, if they stay away");
-}
-
-TEST_F(EarlyPurgeTest, WhenItsSuccessorNeedsTheQuota) {
-  kv::v1::Access access;
-  access.add_rules()->set_keyspaces("orders");
-  access.mutable_rules(0)->set_stored_bytes(100);
-  state_.set_access(access.SerializeAsString());
-  EXPECT_EQ(Why(/*stored_bytes=*/101), "");
-  AddKeyspace("orders", {{1, 2, 3}});
-  EXPECT_EQ(Why(/*stored_bytes=*/50), "");
-  EXPECT_EQ(Why(/*stored_bytes=*/51), "the keyspaces of its name exceed their storage quota");
-  state_.mutable_keyspaces(0)->set_copy_of(state_.keyspaces(1).keyspace_id());
-  EXPECT_EQ(Why(/*stored_bytes=*/101), "") << "former partitions do not count";
 }
 
 }  // namespace

@@ -164,7 +164,7 @@ TEST_F(RegionalReconcilerTest, AnIncomingReplicaIsRebuiltAlthoughItsRegionIsNoLo
   EXPECT_NE(incoming(), damaged);
 }
 
-TEST_F(RegionalReconcilerTest, ADroppedKeyspaceIsKeptWhileItsNewRegionCanTakeADrainedReplica) {
+TEST_F(RegionalReconcilerTest, FormerPartitionsAreKeptWhileTheirNewRegionCanTakeADrainedReplica) {
   Alter({{"us", 3}}, {});
   ClusterCommand command;
   command.mutable_drop_keyspace()->set_name("orders");
@@ -173,8 +173,9 @@ TEST_F(RegionalReconcilerTest, ADroppedKeyspaceIsKeptWhileItsNewRegionCanTakeADr
   Apply(command);
   Drain(3);
   Drain(4);
+  state_.mutable_keyspaces(0)->set_copy_of(7);
   const ClusterView view(state_, NodeId(1));
-  EXPECT_FALSE(NextEarlyPurge(view, sights_, [](uint64_t /*keyspace*/) { return uint64_t{0}; }));
+  EXPECT_FALSE(NextEarlyPurge(view, sights_));
 }
 
 TEST_F(RegionalReconcilerTest, NoReadReplicaIsDroppedWhileItMayBeTheLastCopy) {

@@ -91,6 +91,28 @@ const Keyspace* HolderOf(const ClusterState& state, std::string_view name) {
   return found == state.keyspaces().end() ? nullptr : &*found;
 }
 
+bool IsKeptForUser(const Keyspace& keyspace) { return IsDropped(keyspace) && IsKept(keyspace); }
+
+std::vector<const Keyspace*> KeptForUsers(const ClusterState& state, std::string_view name) {
+  std::vector<const Keyspace*> kept;
+  for (const Keyspace& keyspace : state.keyspaces()) {
+    if (IsKeptForUser(keyspace) && (name.empty() || keyspace.dropped_name() == name)) {
+      kept.push_back(&keyspace);
+    }
+  }
+  return kept;
+}
+
+std::string AdviceToPurge(const std::vector<const Keyspace*>& kept) {
+  if (kept.empty()) {
+    return "";
+  }
+  return fmt::format(
+      ". The dropped {0} counts too: `kvctl keyspace purge {0}` erases it for good{1}",
+      kept.front()->name(),
+      kept.size() == 1 ? "" : ", and `kvctl keyspace list --hidden` shows more");
+}
+
 absl::StatusOr<bool> ExistsAlready(const ClusterState& state, const Keyspace& wanted) {
   const Keyspace* const found = HolderOf(state, wanted.name());
   if (found == nullptr) {

@@ -4,7 +4,9 @@
 #define SERVER_CLUSTER_STATE_CLUSTER_STATE_HIDDEN_H_
 
 #include <cstdint>
+#include <string>
 #include <string_view>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
@@ -22,6 +24,13 @@ inline constexpr int kBackupJobsMax = 16;
 // Returns the keyspace that has the name or reserves it, or null.
 [[nodiscard]] const kv::v1::Keyspace* HolderOf(const internal::v1::ClusterState& state,
                                                std::string_view name);
+// Returns whether the keyspace is dropped and still kept, so that only a purge erases it early.
+[[nodiscard]] bool IsKeptForUser(const kv::v1::Keyspace& keyspace);
+// Returns those of them that were dropped under `name`, or all if that is empty.
+[[nodiscard]] std::vector<const kv::v1::Keyspace*> KeptForUsers(
+    const internal::v1::ClusterState& state, std::string_view name = "");
+// Returns a sentence to append to the message of what they are in the way of, or "" for none.
+[[nodiscard]] std::string AdviceToPurge(const std::vector<const kv::v1::Keyspace*>& kept);
 // Returns true if `wanted`, whose policy is complete, exists or is being restored as described.
 // Fails with KEYSPACE_EXISTS if anything else has or reserves its name.
 [[nodiscard]] absl::StatusOr<bool> ExistsAlready(const internal::v1::ClusterState& state,

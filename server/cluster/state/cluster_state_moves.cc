@@ -216,7 +216,7 @@ absl::Status CheckEnoughNodesWithout(const ClusterState& state, const kv::v1::No
   }
   for (const kv::v1::Keyspace& keyspace : state.keyspaces()) {
     if (IsKept(keyspace)) {
-      continue;  // it is purged early instead
+      continue;  // as in released nodes; the drain then waits, and its task says why
     }
     const RegionCounts& regions = keyspace.policy().regions();
     const std::string region(regions.empty() ? "" : RegionOfZone(node.zone()));

@@ -11,6 +11,7 @@
 #include "server/cluster/controllers/plan_keyspace.h"
 #include "server/cluster/planning/disk_capacities.h"
 #include "server/cluster/state/cluster_state_copy.h"
+#include "server/cluster/state/cluster_state_hidden.h"
 #include "server/cluster/state/keyspace_policy.h"
 
 namespace quorate {
@@ -70,11 +71,15 @@ absl::Status CheckCopyFits(const ClusterView& view, const NodeObservations& obse
       detail.set_field("name");
       return MakeError(
           detail,
-          fmt::format("{}{} needs {} MiB on node {}, which has room for {} MiB{}: add nodes or "
+          fmt::format("{}{} needs {} MiB on node {}, which has room for {} MiB{}: {}add nodes or "
                       "disk space",
                       IsRestoring(target) ? "" : "a second copy of ", target.name(),
                       (share >> 20) + 1, node.value(), room >> 20,
-                      reserved[node] == 0 ? "" : " beside the copies and restores in kvctl tasks"));
+                      reserved[node] == 0 ? "" : " beside the copies and restores in kvctl tasks",
+                      // No name is told, since the caller may have no right to it.
+                      KeptForUsers(view.state()).empty()
+                          ? ""
+                          : "purge a dropped keyspace (kvctl keyspace purge), or "));
     }
   }
   return absl::OkStatus();

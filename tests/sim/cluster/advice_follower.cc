@@ -71,7 +71,9 @@ bool AdviceFollower::Follow(kvctl::ClusterLink& link, const Advice& advice) {
       Rule{"kvctl cluster recover", "recover_state", &Self::RecoverState},
       Rule{"kvctl partition recover", "recover_partition", &Self::RecoverPartition},
       Rule{"--accept-loss`", "purge", &Self::Purge},
-      Rule{"kvctl keyspace purge", "purge", &Self::Purge, /*needs_gone_nodes=*/false},
+      // This operator gives up unfinished restores, but wants each dropped keyspace back.
+      Rule{"continues it, and `kvctl keyspace purge", "purge", &Self::Purge,
+           /*needs_gone_nodes=*/false},
       Rule{"--cancel`", "cancel", &Self::CancelCopy},
       Rule{"kvctl node drain", "drain", &Self::Drain},
       Rule{"kvctl node remove", "remove", &Self::Remove},

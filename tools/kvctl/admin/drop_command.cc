@@ -46,10 +46,9 @@ absl::Status RunKeyspaceDrop(Context& context, client::Client* client, const Dro
   context.Remark(
       keep_ms == 0
           ? "Its data is not kept; `kvctl cluster set --keep-dropped` allows undoing later drops."
-          : fmt::format(
-                "Its data stays for {0}, unless the space is needed. `kvctl keyspace undrop "
-                "{1}` brings it back, and `kvctl keyspace purge {1}` deletes it for good.",
-                DurationText(keep_ms), flags.name));
+          : fmt::format("Its data stays for {0}, and takes disk space. `kvctl keyspace undrop "
+                        "{1}` brings it back, and `kvctl keyspace purge {1}` deletes it for good.",
+                        DurationText(keep_ms), flags.name));
   return absl::OkStatus();
 }
 

@@ -375,6 +375,21 @@ void AddDiskFinding(const client::NodeStatus& status,
   }
 }
 
+void AddDroppedFinding(const NodeStatuses& answers, std::vector<Finding>* findings) {
+  const auto dropped = std::ranges::find(answers.hidden, KeyspaceKind::kDropped,
+                                         &client::HiddenKinds::value_type::second);
+  if (dropped != answers.hidden.end() &&
+      std::ranges::any_of(answers.statuses, [](const auto& each) {
+        return each.node.disk_low || each.node.disk_full;
+      })) {
+    findings->push_back(
+        {Health::kHealthy,
+         fmt::format("dropped keyspaces still take disk space: `kvctl keyspace list --hidden` "
+                     "shows them, and `kvctl keyspace purge {}` erases one for good",
+                     dropped->first)});
+  }
+}
+
 void AddLoadFindings(const client::Node& node, const client::NodeStatus& status,
                      absl::FunctionRef<void(Health, const std::string&)> add) {
   if (!status.slow_reason.empty()) {
@@ -534,6 +549,7 @@ std::vector<Finding> FindingsOf(const NodeStatuses& answers) {
     }
     hints += answers.statuses[i].node.hints;
   }
+  AddDroppedFinding(answers, &findings);
   AddLinkFindings(answers, &findings);
   AddTaskFindings(answers, &findings);
   AddUpgradeFindings(answers.state.nodes, &findings);
