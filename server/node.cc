@@ -93,12 +93,15 @@ void Node::StartReclaiming() {
                                                              .log = parts.log.get(),
                                                              .space = parts.space.get()});
   if (options_.erases_files) {
-    parts.eraser = std::make_unique<FileEraser>(FileEraser::Parts{.clock = runtime_.clock,
-                                                                  .loop = options_.reclaimer,
-                                                                  .view = &parts.view,
-                                                                  .data = parts.data.get(),
-                                                                  .log = parts.log.get(),
-                                                                  .space = parts.space.get()});
+    parts.eraser = std::make_unique<FileEraser>(
+        FileEraser::Parts{.clock = runtime_.clock,
+                          .loop = options_.reclaimer,
+                          .view = &parts.view,
+                          .data = parts.data.get(),
+                          .log = parts.log.get(),
+                          .space = parts.space.get(),
+                          .metrics = runtime_.metrics.get(),
+                          .log_age_max = options_.replication.log_age_max});
   }
 }
 

@@ -84,14 +84,14 @@ absl::StatusOr<kv::v1::Keyspace> KeyspaceToRestore(const kv::v1::BeginRestoreReq
   return wanted;
 }
 
-// Kept keyspaces are erased when their space is needed.
-void CountKeptAsFree(const ClusterState& state, NodeObservations* observed) {
+// Former partitions are erased when their space is needed.
+void CountFormerAsFree(const ClusterState& state, NodeObservations* observed) {
   const NodeConditions nodes(state, *observed);
   for (const kv::v1::Keyspace& keyspace : state.keyspaces()) {
     for (const kv::v1::PartitionPlacement& placement : keyspace.partitions()) {
       for (const kv::v1::ReplicaRef& replica : placement.replicas()) {
         (*observed)[NodeId(replica.node_id())].disk.free_bytes +=
-            IsKept(keyspace) ? nodes.BytesOf(replica).value_or(0) : 0;
+            IsKept(keyspace) && !IsDropped(keyspace) ? nodes.BytesOf(replica).value_or(0) : 0;
       }
     }
   }
@@ -105,9 +105,7 @@ absl::Status ReserveDisks(const ClusterView& view, const ReconcileReport* report
   const uint64_t bytes = source == nullptr
                              ? request.disk_bytes()
                              : DiskBytesOf(*source, NodeConditions(view.state(), observed));
-  if (source == nullptr) {  // a clone must not crowd out the kept keyspace that it copies
-    CountKeptAsFree(view.state(), &observed);
-  }
+  CountFormerAsFree(view.state(), &observed);
   planned->set_expected_bytes(bytes);
   return CheckCopyFits(view, observed, bytes, *planned);
 }

@@ -10,6 +10,7 @@
 
 #include "fmt/format.h"
 #include "proto/error_detail.h"
+#include "server/cluster/state/cluster_state_hidden.h"
 #include "server/cluster/state/keyspace_policy.h"
 #include "server/jobs/backup/record_loads.h"
 #include "server/jobs/backup/snapshot_coordinator.h"
@@ -261,9 +262,11 @@ Coroutine<kv::v1::LoadRecordsResponse> Backups::Serve(SharedView view,
   }
   if (!request.records().empty() &&
       std::ranges::binary_search(view->state().full_keyspaces(), request.keyspace_id())) {
-    co_return MakeError(kv::v1::REASON_QUOTA_EXCEEDED, kv::v1::OUTCOME_NOT_DONE,
-                        fmt::format("{} has reached its storage quota: raise it, and continue",
-                                    RealName(request.keyspace())));
+    co_return MakeError(
+        kv::v1::REASON_QUOTA_EXCEEDED, kv::v1::OUTCOME_NOT_DONE,
+        fmt::format("{} has reached its storage quota: raise it, and continue{}",
+                    RealName(request.keyspace()),
+                    AdviceToPurge(KeptForUsers(view->state(), RealName(request.keyspace())))));
   }
   const WallMicros own_us = parts_.clock->WallNow();
   const LoadTime now{.own_us = own_us, .agreed_us = AgreedTime(*view, *parts_.liveness, own_us)};

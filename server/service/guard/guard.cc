@@ -8,6 +8,7 @@
 #include "proto/error_detail.h"
 #include "server/cluster/state/access.h"
 #include "server/cluster/state/cluster_state.h"
+#include "server/cluster/state/cluster_state_hidden.h"
 
 namespace quorate {
 namespace {
@@ -137,8 +138,8 @@ absl::Status Guard::TakeQuotas(CallState* state, const kv::v1::KeyspaceRule& rul
       std::binary_search(full.begin(), full.end(), state->view_->keyspace(name)->keyspace_id())) {
     return QuotaExceeded(
         "stored_bytes", Duration::zero(),
-        fmt::format("{} has reached its quota of {} bytes: delete keys, or raise the quota", name,
-                    rule.stored_bytes()));
+        fmt::format("{} has reached its quota of {} bytes: delete keys, or raise the quota{}", name,
+                    rule.stored_bytes(), AdviceToPurge(KeptForUsers(state->view_->state(), name))));
   }
   if (!rule.has_operations_per_second() && !rule.has_bytes_per_second()) {
     return absl::OkStatus();

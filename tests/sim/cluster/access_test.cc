@@ -207,6 +207,27 @@ TEST_F(NamesTest, AKeyspaceIsFullByOneCopyUntilKeysAreDeletedWhoeverLeads) {
   EXPECT_TRUE(Write("k", "b", "1").ok());
 }
 
+TEST_F(NamesTest, ADroppedKeyspaceCountsForTheQuotaOfItsNameUntilItIsPurged) {
+  Change(client::KeyspaceRule{.keyspaces = "k", .stored_bytes = 100});
+  ASSERT_TRUE(Write("k", "a", std::string(100, 'v')).ok());
+  kv::v1::ChangeSettingsRequest settings;
+  settings.mutable_settings()->set_keep_dropped_ms(86'400'000);
+  kv::v1::DropKeyspaceRequest drop;
+  drop.set_name("k");
+  ASSERT_TRUE(Send(settings).ok() && Send(drop).ok());
+  ASSERT_TRUE(Await<client::CreateKeyspaceResult>([&](auto done) {
+                client_.core().CreateKeyspace("k", {.partitions = 1}, {}, done);
+              }).ok());
+  scheduler_.RunFor(std::chrono::seconds(30));
+  EXPECT_THAT(std::string(Write("k", "b", "1").status.message()),
+              testing::HasSubstr("`kvctl keyspace purge k~"));
+  kv::v1::PurgeKeyspaceRequest purge;
+  purge.set_name("k");
+  ASSERT_EQ(Send(purge).response.keyspace_ids_size(), 1);
+  scheduler_.RunFor(std::chrono::seconds(5));
+  EXPECT_TRUE(Write("k", "b", "1").ok());
+}
+
 TEST_F(NamesTest, WhatHasExpiredInAQuorumKeyspaceDoesNotCount) {
   client::Policy policy;
   policy.replication = client::Replication::kQuorum;

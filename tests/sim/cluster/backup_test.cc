@@ -515,34 +515,48 @@ TEST_F(BackupTest, AReusedNameAllowsACloneButNoUndrop) {
   EXPECT_EQ(Read("b", "k").value, "0");
 }
 
-TEST_F(BackupTest, AKeptKeyspaceGivesWayToADrain) {
+TEST_F(BackupTest, ADrainThatAKeptKeyspaceHoldsUpIsRefusedUntilThatIsPurged) {
   Create("five", {.replicas = 5, .partitions = 1});
   DropAndKeep("five");
   DropAndKeep("b");
-  const std::string stays = Hidden().at(0);
-  EXPECT_TRUE(Await<client::DrainNodeResult>([&](auto done) {
-                client_.core().DrainNode(IdOf(LeaderOf("b")), /*undo=*/false, {}, done);
-              }).ok());
+  const std::vector<std::string> kept = Hidden();
+  const auto drain = [this, node = IdOf(LeaderOf("b"))] {
+    return Await<client::DrainNodeResult>(
+               [&](auto done) { client_.core().DrainNode(node, /*undo=*/false, {}, done); })
+        .status;
+  };
+  EXPECT_THAT(std::string(drain().message()), HasSubstr("`kvctl keyspace purge " + kept.at(1)));
+  kv::v1::PurgeKeyspaceRequest purge;
+  purge.set_name(kept.at(1));
+  ASSERT_TRUE(link_.Call(purge).ok());
+  EXPECT_TRUE(drain().ok());
   scheduler_.RunFor(minutes(1));
-  EXPECT_EQ(Hidden(), std::vector{stays});
+  EXPECT_EQ(Hidden(), std::vector{kept.at(0)});
   ASSERT_TRUE(Undrop("b").ok());
   EXPECT_EQ(Read("b", "k").value, "0");
 }
 
-TEST_F(BackupTest, EachKeptKeyspaceWaitsForASilentNode) {
-  for (const char* name : {"one", "two"}) {
-    Create(name, {.replicas = 1, .partitions = 16});
-    DropAndKeep(name);
-  }
+TEST_F(BackupTest, FormerPartitionsWaitForASilentNodeAndADroppedKeyspaceStays) {
+  Create("one", {.replicas = 1, .partitions = 16});
+  DropAndKeep("one");
+  const std::vector<std::string> dropped = Hidden();
+  Create("two", {.replicas = 1, .partitions = 16});
+  kv::v1::RepartitionKeyspaceRequest repartition;
+  repartition.set_name("two");
+  repartition.set_partitions(1);
+  ASSERT_TRUE(link_.Call(repartition).ok());
+  scheduler_.RunFor(std::chrono::seconds(30));
   const uint64_t node = IdOf(5);
   cluster_.Crash(5, CrashKind::kPowerLoss);
   scheduler_.RunFor(std::chrono::seconds(20));
   EXPECT_TRUE(Await<client::DrainNodeResult>([&](auto done) {
                 client_.core().DrainNode(node, /*undo=*/false, {}, done);
               }).ok());
-  for (const size_t left : {2, 1, 0}) {
+  scheduler_.RunFor(minutes(4));
+  EXPECT_EQ(Hidden().size(), 2);
+  for (int look = 0; look < 2; ++look) {
     scheduler_.RunFor(minutes(4));
-    EXPECT_EQ(Hidden().size(), left);
+    EXPECT_EQ(Hidden(), dropped);
   }
 }
 

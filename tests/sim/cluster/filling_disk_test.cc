@@ -20,9 +20,16 @@ TEST_P(FillingDiskTest, AFullClusterRestartsAndIsReadAndPurged) {
   StartAll();
   ExpectKeys("config", 4, "v");
   EXPECT_EQ(Read(kExpiring, KeyOf(stored - 1)).value.size(), kValueBytes);
+  kv::v1::ChangeSettingsRequest settings;
+  settings.mutable_settings()->set_keep_dropped_ms(86'400'000);
   kv::v1::DropKeyspaceRequest drop;
   drop.set_name(kExpiring);
-  ASSERT_TRUE(Send(drop).ok());
+  ASSERT_TRUE(Send(settings).ok() && Send(drop).ok());
+  scheduler_.RunFor(30 * kSecond);
+  EXPECT_THAT(HealthText(), ::testing::HasSubstr("`kvctl keyspace purge expiring~"));
+  kv::v1::PurgeKeyspaceRequest purge;
+  purge.set_name(kExpiring);
+  ASSERT_EQ(Send(purge).response.keyspace_ids_size(), 1);
   scheduler_.RunFor(10 * kSecond);
   EXPECT_GT(Disk(1).FreeBytes(), kDiskBytes / 2);
   WriteKeys("config", 4, "w");
