@@ -103,7 +103,7 @@ class KeyRead {
     if (stored && HasExpired(stored->expiry_us, expired_through_us_) && !is_locked) {
       stored.reset();
     }
-    if (stored && HasExpired(stored->expiry_us, overdue_through_us_)) {
+    if (stored && HasExpired(stored->expiry_us, overdue_through_us_) && !is_locked) {
       request_->Refuse(ExpiryNotLogged());
       return false;
     }
