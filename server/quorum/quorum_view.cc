@@ -152,8 +152,10 @@ QuorumPartition QuorumPartitionIn(const ClusterView& view, const kv::v1::Keyspac
     partition.read_quorum = std::max(more, OwnersIn(policy.read_quorum(), policy.replicas()));
     partition.write_quorum = std::max(more, OwnersIn(policy.write_quorum(), policy.replicas()));
   }
+  // A change to strict begins to catch up only once no node has a hint.
   if (asked.scans && asked.size == kv::v1::QUORUM_SIZE_ALL &&
-      (IsSloppy(policy) || IsSloppy(keyspace.change().from()))) {
+      (IsSloppy(policy) ||
+       (IsSloppy(keyspace.change().from()) && !keyspace.change().catching_up()))) {
     partition.sloppy = false;
     partition.hint_holders = HintHoldersOf(view, policy);
   }

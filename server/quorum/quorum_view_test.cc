@@ -33,6 +33,24 @@ bool IsUpToDate(const KeyspacePolicy& policy,
   return IsUpToDate(keyspace, asked);
 }
 
+TEST(QuorumViewTest, AScanLooksForHintsUntilAChangeToStrictCatchesUp) {
+  internal::v1::ClusterState state;
+  state.add_nodes()->mutable_node()->set_node_id(1);
+  const ClusterView view(state, NodeId(1));
+  kv::v1::Keyspace keyspace;
+  *keyspace.mutable_policy() = OwnedBy(kv::v1::QUORUM_SIZE_QUORUM, kv::v1::QUORUM_SIZE_QUORUM);
+  kv::v1::PolicyChange& change = *keyspace.mutable_change();
+  *change.mutable_from() = *change.mutable_to() = keyspace.policy();
+  change.mutable_from()->set_on_partition(kv::v1::ON_PARTITION_SLOPPY);
+  const auto holders = [&] {
+    return QuorumPartitionIn(view, keyspace, {}, {.size = kv::v1::QUORUM_SIZE_ALL, .scans = true})
+        .hint_holders.size();
+  };
+  EXPECT_EQ(holders(), 1U);
+  change.set_catching_up(true);
+  EXPECT_EQ(holders(), 0U);
+}
+
 TEST(QuorumViewTest, ReadsAreUpToDateWhereTheyMeetEachWriteAndNoneIsLost) {
   const KeyspacePolicy half = OwnedBy(kv::v1::QUORUM_SIZE_QUORUM, kv::v1::QUORUM_SIZE_QUORUM);
   EXPECT_TRUE(IsUpToDate(half));
