@@ -169,7 +169,9 @@ void NodeAdminService::Handle(const CallContext& call, const kv::v1::ChangeAcces
     if (const kv::v1::User* user = FindUser(access, UserOf(request.change()))) {
       *response.mutable_user() = WithTokenIds(*user);
     }
-    AwaitEnforced(request.dry_run() ? 0 : access.epoch(), deadline, std::move(response),
+    // The answer may hold a new token, and still has to wait for the audit log.
+    const MonotonicTime until = deadline - (deadline - context_->clock->Now()) / 10;
+    AwaitEnforced(request.dry_run() ? 0 : access.epoch(), until, std::move(response),
                   std::move(reply));
   };
   changes_.Run(change);

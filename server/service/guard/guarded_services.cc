@@ -86,7 +86,8 @@ class GuardedService : public Service {
     inner_->Call(call, request,
                  [guard = guard_, state = std::move(state),
                   reply = std::move(reply)](absl::StatusOr<Response> answer) mutable {
-                   if constexpr (kMethodOf<Request>.is_admin() && kMethodOf<Request>.writes()) {
+                   if constexpr (kMethodOf<Request>.is_admin() && kMethodOf<Request>.writes() &&
+                                 !std::is_same_v<Request, kv::v1::LoadRecordsRequest>) {
                      if (answer.ok() && state->is_admin_change()) {
                        guard->LeaveDone(state.get(), [answer = std::move(answer),
                                                       reply = std::move(reply)]() mutable {
