@@ -260,7 +260,7 @@ rocksdb::Options DataRocksOptions(const StoreOptions& options,
   rocksdb::Options rocks = CommonOptions(options);
   rocks.max_write_buffer_number = 3;
   // An erasure fills the MANIFEST up to this, to get a new one (removed_records.cc).
-  rocks.max_manifest_file_size = 1 << 20;
+  rocks.max_manifest_file_size = 4 << 20;
   rocks.bottommost_compression = rocksdb::kZSTD;
   // In blocks of 4 KiB the default level, 3, finds little more and takes much longer.
   rocks.bottommost_compression_opts.enabled = true;
