@@ -256,15 +256,25 @@ class ReadOperation : public std::enable_shared_from_this<ReadOperation> {
   bool has_asked_clocks_ = false;
 };
 
-// Reads the unsettled keys of a page, which writes their records back. Its reads keep it alive.
+// Reads the unsettled keys of a page in order, which writes their records back. After `until` it
+// begins no more reads, and the page ends early. Its reads keep it alive.
 class PageSettling : public std::enable_shared_from_this<PageSettling> {
  public:
-  PageSettling(const QuorumContext* context, UnsettledPage page, MonotonicTime deadline,
+  struct Times {
+    MonotonicTime until;
+    MonotonicTime deadline;
+  };
+
+  PageSettling(const QuorumContext* context, UnsettledPage page, Times times,
                Callback<PageAnswer> done)
-      : context_(context), deadline_(deadline), page_(std::move(page)), done_(std::move(done)) {}
+      : context_(context),
+        times_(times),
+        page_(std::move(page)),
+        begun_(FirstReads()),
+        done_(std::move(done)) {}
 
   void Start() {
-    for (size_t index = 0; index < std::min(kReadsAtOnce, page_.keys.size()); ++index) {
+    for (size_t index = 0; index < FirstReads(); ++index) {
       Read(index);
     }
   }
@@ -272,37 +282,44 @@ class PageSettling : public std::enable_shared_from_this<PageSettling> {
  private:
   static constexpr size_t kReadsAtOnce = 32;
 
-  // Each read begins the one that is kReadsAtOnce keys further on.
+  [[nodiscard]] size_t FirstReads() const { return std::min(kReadsAtOnce, page_.keys.size()); }
+
   void Read(size_t index) {
     std::make_shared<ReadOperation>(
-        context_, page_.partition, page_.keys[index], deadline_,
+        context_, page_.partition, page_.keys[index], times_.deadline,
         [self = shared_from_this(), index](absl::StatusOr<QuorumRead> read) {
-          if (self->Take(self->page_.keys[index], std::move(read)) &&
-              index + kReadsAtOnce < self->page_.keys.size()) {
-            self->Read(index + kReadsAtOnce);
+          if (const auto next = self->Take(self->page_.keys[index], std::move(read))) {
+            self->Read(*next);
           }
         })
         ->Start();
   }
 
-  // Returns whether the page still waits for reads.
-  bool Take(const std::string& key, absl::StatusOr<QuorumRead> read) {
+  // Returns the index of the key to read next, if any.
+  std::optional<size_t> Take(const std::string& key, absl::StatusOr<QuorumRead> read) {
     std::optional<Callback<PageAnswer>> done;
     {
       const MutexLock lock(&mutex_);
       if (!done_) {
-        return false;
+        return std::nullopt;
       }
       if (read.ok()) {
         Replace(key, &*read);
-        if (++settled_ < page_.keys.size()) {
-          return true;
+        ++settled_;
+        if (begun_ < page_.keys.size() && context_->clock->Now() < times_.until) {
+          return begun_++;
+        }
+        if (settled_ < begun_) {
+          return std::nullopt;
+        }
+        if (begun_ < page_.keys.size()) {
+          EndPageAt(page_.keys[begun_ - 1], page_.order, &page_.answer);
         }
       }
       done.swap(done_);
     }
     read.ok() ? (*done)(std::move(page_.answer)) : (*done)(read.status());
-    return false;
+    return std::nullopt;
   }
 
   // The read may have asked other owners than the page, and so have missed a delete on only a few.
@@ -328,9 +345,10 @@ class PageSettling : public std::enable_shared_from_this<PageSettling> {
   }
 
   const QuorumContext* const context_;
-  const MonotonicTime deadline_;
+  const Times times_;
   Mutex mutex_;
   UnsettledPage page_;  // only `answer` changes: under the mutex, until `done_` is taken
+  size_t begun_ ABSL_GUARDED_BY(mutex_);
   size_t settled_ ABSL_GUARDED_BY(mutex_) = 0;
   std::optional<Callback<PageAnswer>> done_ ABSL_GUARDED_BY(mutex_);
 };
@@ -629,9 +647,13 @@ void Coordinator::ReadPage(QuorumPartition partition, PageQuery query, Monotonic
       done(std::move(checked));
       return;
     }
+    const bool may_end_early = query.reading_max > Duration::zero();
+    const PageSettling::Times times{
+        .until = may_end_early ? context->clock->Now() + query.reading_max : deadline,
+        .deadline = deadline};
     PageRead::Run(context, std::move(partition), std::move(query), deadline, std::move(done),
-                  [context, deadline](UnsettledPage page, Callback<PageAnswer> settled) {
-                    std::make_shared<PageSettling>(context, std::move(page), deadline,
+                  [context, times](UnsettledPage page, Callback<PageAnswer> settled) {
+                    std::make_shared<PageSettling>(context, std::move(page), times,
                                                    std::move(settled))
                         ->Start();
                   });

@@ -156,5 +156,31 @@ TEST_F(CoordinatorTest, AnAtomicScanWritesBackValuesDeletionsAndExpiries) {
   EXPECT_TRUE(OwnerOn(2).values["expired"].deleted());
 }
 
+TEST_F(CoordinatorTest, AnAtomicScanEndsItsPageEarlyIfWritingBackTakesLong) {
+  partition_.atomic = true;
+  PageAnswer of_first;
+  for (int key = 100; key < 300; ++key) {
+    kv::v1::ScanEntry& entry = of_first.entries.emplace_back();
+    entry.set_key(std::to_string(key));
+    entry.set_version(Version::Make(1, 10).ToBytes());
+    OwnerOn(1).values[entry.key()].set_version(entry.version());
+  }
+  OwnerOn(2).way = OwnerOn(3).way = milliseconds(100);
+  context_.ask_page = [&](const QuorumPartition&, const QuorumPartition::Owner& owner,
+                          const PageQuery&, MonotonicTime, Callback<PageAnswer> done) {
+    done(owner.node == NodeId(1) ? of_first : PageAnswer());
+  };
+  std::optional<absl::StatusOr<PageAnswer>> answer;
+  coordinator_.ReadPage(partition_,
+                        {.limit = 1000, .bytes_max = 100'000, .reading_max = milliseconds(500)},
+                        time_.Now() + std::chrono::seconds(2),
+                        [&](absl::StatusOr<PageAnswer> got) { answer = std::move(got); });
+  time_.RunUntil([&] { return answer.has_value(); });
+  const PageAnswer page = answer.value().value();
+  ASSERT_EQ(page.entries.size(), 64U) << "two rounds of 400 ms";
+  EXPECT_TRUE(page.more);
+  EXPECT_EQ(page.through, "163");
+}
+
 }  // namespace
 }  // namespace quorate::testing

@@ -116,6 +116,13 @@ absl::StatusOr<PageAnswer> MergePages(std::vector<PageAnswer> pages, bool siblin
   return merged;
 }
 
+void EndPageAt(const std::string& key, KeyOrder order, PageAnswer* page) {
+  page->more = true;
+  page->through = key;
+  std::erase_if(page->entries,
+                [&](const kv::v1::ScanEntry& entry) { return order(key, entry.key()); });
+}
+
 void PageRead::Run(const QuorumContext* context, QuorumPartition partition, PageQuery query,
                    MonotonicTime deadline, Callback<PageAnswer> done, Settle settle) {
   const std::shared_ptr<PageRead> read(new PageRead(context, std::move(partition), std::move(query),
@@ -326,11 +333,7 @@ void PageRead::Take(std::vector<Answered> answers, QuorumPartition partition) {
     return merged->more && query_.order(merged->through, key);
   });
   if (unsettled.size() == kUnsettledMax) {
-    merged->more = true;
-    merged->through = unsettled.back();
-    std::erase_if(merged->entries, [&](const kv::v1::ScanEntry& entry) {
-      return query_.order(merged->through, entry.key());
-    });
+    EndPageAt(unsettled.back(), query_.order, &*merged);
   }
   HideExpired(partition, ReadMicrosOf(*context_, partition), &merged->entries);
   if (keys_only_) {

@@ -26,6 +26,9 @@ namespace quorate {
 [[nodiscard]] absl::StatusOr<PageAnswer> MergePages(std::vector<PageAnswer> pages,
                                                     bool siblings = false, KeyOrder order = {});
 
+// Removes the entries behind `key`, where the next page then begins.
+void EndPageAt(const std::string& key, KeyOrder order, PageAnswer* page);
+
 // A page of an atomic partition that must not be returned before `keys` have been read one by one.
 // Their newest records, which may be tombstones, are on too few owners or seem to have expired.
 struct UnsettledPage {
