@@ -172,7 +172,11 @@ TEST_F(CoordinatorTest, AnAtomicScanEndsItsPageEarlyIfWritingBackTakesLong) {
   };
   std::optional<absl::StatusOr<PageAnswer>> answer;
   coordinator_.ReadPage(partition_,
-                        {.limit = 1000, .bytes_max = 100'000, .reading_max = milliseconds(500)},
+                        {.begin = "",
+                         .end = "",
+                         .limit = 1000,
+                         .bytes_max = 100'000,
+                         .reading_max = milliseconds(500)},
                         time_.Now() + std::chrono::seconds(2),
                         [&](absl::StatusOr<PageAnswer> got) { answer = std::move(got); });
   time_.RunUntil([&] { return answer.has_value(); });

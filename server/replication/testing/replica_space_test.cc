@@ -117,7 +117,8 @@ class UnloggedExpiryTest : public ReplicaSpaceTest {
     return cluster_.Await(cluster_.Get(1, key));
   }
   absl::Status ReadPageFrom(const std::string& begin) {
-    return cluster_.Await(cluster_.ReadPage(1, {.begin = begin, .limit = 9, .bytes_max = 999}))
+    return cluster_
+        .Await(cluster_.ReadPage(1, {.begin = begin, .end = "", .limit = 9, .bytes_max = 999}))
         .status();
   }
 };
