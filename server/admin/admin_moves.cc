@@ -140,7 +140,8 @@ absl::StatusOr<std::vector<ReplicaMove>> PlanMovesOfUserData(ClusterState state,
   leave_out(IsKept);
   // A purge cannot be undone, so a keyspace in use that is in the way is reported first.
   RETURN_IF_ERROR(PlanMoves(state, observed, node).status());
-  return absl::FailedPreconditionError(std::string(moves.status().message()) + advice);
+  return absl::FailedPreconditionError(fmt::format("a dropped keyspace cannot move: {}{}",
+                                                   std::string(moves.status().message()), advice));
 }
 
 absl::StatusOr<std::optional<ClusterCommand>> PlanLeaderDrain(

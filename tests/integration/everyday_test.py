@@ -196,6 +196,7 @@ class EverydayTest(ClusterTest):
                             ("node settings memory-limit", "iB "),
                             ("put one a1 x --if-absent", "its value: va1"), ("scan one a", "did you mean --prefix a?"),
                             ("del one --prefix a --yes", "deleted 2 keys"),
+                            ("node drain 3 --dry-run", "`kvctl keyspace purge t~"), ("keyspace purge t", ""),
                             ("node drain 3 --dry-run", "draining node 3 would move"),
                             ("node drain 3 --wait", "node 3 is drained; stop it, then: kvctl node remove 3"),
                             ("node remove 3 --dry-run", "remove: node 3 is alive"),

@@ -81,7 +81,7 @@ class ReplicaSpaceTest : public ::testing::Test {
       DataStore::Open({.path = folder_.Sub("data"), .space = &space_}).value();
 };
 
-// The followers run out of room, so node 1 still leads, but commits no command.
+// The followers run out of room, so a leader still leads, but commits no command.
 class UnloggedExpiryTest : public ReplicaSpaceTest {
  protected:
   UnloggedExpiryTest() {
@@ -105,16 +105,16 @@ class UnloggedExpiryTest : public ReplicaSpaceTest {
     cluster_.scheduler.RunFor(stop);
     for (uint64_t id = 1; id <= cluster_.size(); ++id) {
       TestNode& node = cluster_.node(id);
-      node.space = id == 1 ? nullptr : &space_;
+      node.space = &space_;
       node.wall_clock_of = [this](NodeId) {
         return WallBounds{cluster_.scheduler.WallNow(), cluster_.scheduler.WallNow()};
       };
       node.Start();
     }
-    ASSERT_EQ(cluster_.AwaitLeader(), 1u);
+    cluster_.AwaitLeader();
   }
   absl::StatusOr<ReadAnswer> Get(const std::string& key) {
-    return cluster_.Await(cluster_.Get(1, key));
+    return cluster_.Await(cluster_.Get(cluster_.Leader(), key));
   }
   absl::Status ReadPageFrom(const std::string& begin) {
     return cluster_
@@ -147,7 +147,8 @@ TEST_F(UnloggedExpiryTest, AfterAStopOnlyRecordsWithoutATtlAreServed) {
   RestartWithoutRoom(seconds(60));
   EXPECT_TRUE(Get("stays").value().found);
   EXPECT_EQ(Get("due").status().message(), ExpiryNotLogged().message);
-  EXPECT_FALSE(cluster_.node(1).host->TryUnconfirmedView(GroupId(TestCluster::kGroup)));
+  EXPECT_FALSE(
+      cluster_.node(cluster_.Leader()).host->TryUnconfirmedView(GroupId(TestCluster::kGroup)));
   SetFreeUnits(FakeVolume().free_units);
   cluster_.scheduler.RunFor(seconds(10));
   EXPECT_FALSE(Get("due").value().found);
