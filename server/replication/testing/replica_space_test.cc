@@ -85,11 +85,13 @@ class ReplicaSpaceTest : public ::testing::Test {
 class UnloggedExpiryTest : public ReplicaSpaceTest {
  protected:
   UnloggedExpiryTest() {
+    StopAll();
+    StartAll();
     for (const auto& [key, ttl_ms] : {std::pair("due", 20'000), {"later", 900'000}, {"stays", 0}}) {
       internal::v1::Command put;
       put.mutable_put()->set_key(key);
       put.mutable_put()->set_ttl_ms(ttl_ms);
-      EXPECT_TRUE(Write(put).ok());
+      EXPECT_TRUE(cluster_.Await(cluster_.Write(cluster_.Leader(), put)).ok());
     }
   }
   ~UnloggedExpiryTest() override { StopAll(); }
@@ -99,10 +101,7 @@ class UnloggedExpiryTest : public ReplicaSpaceTest {
       cluster_.node(id).Stop();
     }
   }
-  void RestartWithoutRoom(Duration stop) {
-    StopAll();
-    SetFreeUnits(0);
-    cluster_.scheduler.RunFor(stop);
+  void StartAll() {
     for (uint64_t id = 1; id <= cluster_.size(); ++id) {
       TestNode& node = cluster_.node(id);
       node.space = &space_;
@@ -118,24 +117,20 @@ class UnloggedExpiryTest : public ReplicaSpaceTest {
   }
   absl::Status ReadPageFrom(const std::string& begin) {
     return cluster_
-        .Await(cluster_.ReadPage(1, {.begin = begin, .end = "", .limit = 9, .bytes_max = 999}))
+        .Await(cluster_.ReadPage(cluster_.Leader(),
+                                 {.begin = begin, .end = "", .limit = 9, .bytes_max = 999}))
         .status();
   }
 };
 
 TEST_F(UnloggedExpiryTest, OnlyReadsOfOverdueRecordsFail) {
-  for (uint64_t id = 2; id <= cluster_.size(); ++id) {
-    cluster_.node(id).Stop();
-    cluster_.node(id).space = &space_;
-    cluster_.node(id).Start();
-    cluster_.scheduler.RunFor(seconds(1));
-  }
   SetFreeUnits(0);
   EXPECT_TRUE(Get("due").value().found);
   cluster_.scheduler.RunFor(seconds(20));
   EXPECT_EQ(Get("due").status().message(), ExpiryNotLogged().message);
   EXPECT_EQ(ReadPageFrom("").message(), ExpiryNotLogged().message);
-  EXPECT_FALSE(cluster_.node(1).host->TryLeaseGet(GroupId(TestCluster::kGroup), "due"));
+  EXPECT_FALSE(
+      cluster_.node(cluster_.Leader()).host->TryLeaseGet(GroupId(TestCluster::kGroup), "due"));
   EXPECT_TRUE(Get("later").value().found);
   EXPECT_TRUE(ReadPageFrom("later").ok());
   SetFreeUnits(FakeVolume().free_units);
@@ -144,7 +139,10 @@ TEST_F(UnloggedExpiryTest, OnlyReadsOfOverdueRecordsFail) {
 }
 
 TEST_F(UnloggedExpiryTest, AfterAStopOnlyRecordsWithoutATtlAreServed) {
-  RestartWithoutRoom(seconds(60));
+  StopAll();
+  SetFreeUnits(0);
+  cluster_.scheduler.RunFor(seconds(60));
+  StartAll();
   EXPECT_TRUE(Get("stays").value().found);
   EXPECT_EQ(Get("due").status().message(), ExpiryNotLogged().message);
   EXPECT_FALSE(
