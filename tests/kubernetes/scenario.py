@@ -153,6 +153,7 @@ class Scenario:
         self.kvctl("keyspace create wide --replication quorum --replicas 4 --partitions 1")
         assert "keyspace wide" in self.refused_upgrade("replicas=3")
         self.kvctl("keyspace drop wide --yes")
+        self.kvctl("keyspace purge wide")
         self.verify(5)
 
     def shrink_to_three(self) -> None:
@@ -167,6 +168,7 @@ class Scenario:
 
     def lose_a_volume(self) -> None:
         self.kvctl("keyspace drop single --yes")
+        self.kvctl("keyspace purge single")
         del self.keyspaces["single"]
         self.delete_volume("db-0")
         wait_until(lambda: len(self.nodes()) == 6 and self.kubelet.newest("db-0").ready, "db-0 is a new node")
