@@ -104,12 +104,19 @@ void CountByRegion(const ClusterView& view, const kv::v1::KeyspacePolicy& policy
   partition->read_quorum = partition->write_quorum = quorum;
 }
 
-// Owners and drained nodes count too, since they may have been stand-ins before a move.
+// Owners and drained nodes count too, since they may have been stand-ins before a move. A node
+// whose address a later one has taken does not: it has lost its disk.
 std::vector<NodeId> HintHoldersOf(const ClusterView& view, const kv::v1::KeyspacePolicy& policy) {
   std::vector<NodeId> nodes;
   for (const internal::v1::NodeRecord& record : view.state().nodes()) {
-    if (!record.node().removed() && AllowsRegion(policy, RegionOfZone(record.node().zone()))) {
-      nodes.emplace_back(record.node().node_id());
+    const kv::v1::Node& node = record.node();
+    const auto succeeds = [&node](const internal::v1::NodeRecord& other) {
+      return other.node().node_id() > node.node_id() && other.node().address() == node.address() &&
+             !other.node().removed();
+    };
+    if (!node.removed() && AllowsRegion(policy, RegionOfZone(node.zone())) &&
+        std::ranges::none_of(view.state().nodes(), succeeds)) {
+      nodes.emplace_back(node.node_id());
     }
   }
   return nodes;

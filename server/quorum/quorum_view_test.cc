@@ -36,6 +36,7 @@ bool IsUpToDate(const KeyspacePolicy& policy,
 TEST(QuorumViewTest, AScanLooksForHintsUntilAChangeToStrictCatchesUp) {
   internal::v1::ClusterState state;
   state.add_nodes()->mutable_node()->set_node_id(1);
+  state.add_nodes()->mutable_node()->set_node_id(2);
   const ClusterView view(state, NodeId(1));
   kv::v1::Keyspace keyspace;
   *keyspace.mutable_policy() = OwnedBy(kv::v1::QUORUM_SIZE_QUORUM, kv::v1::QUORUM_SIZE_QUORUM);
@@ -46,7 +47,7 @@ TEST(QuorumViewTest, AScanLooksForHintsUntilAChangeToStrictCatchesUp) {
     return QuorumPartitionIn(view, keyspace, {}, {.size = kv::v1::QUORUM_SIZE_ALL, .scans = true})
         .hint_holders.size();
   };
-  EXPECT_EQ(holders(), 1U);
+  EXPECT_EQ(holders(), 1U) << "node 2 has taken the address of node 1";
   change.set_catching_up(true);
   EXPECT_EQ(holders(), 0U);
 }

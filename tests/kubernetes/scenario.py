@@ -90,7 +90,7 @@ class Scenario:
         run("kubectl", "wait", "--for=condition=Complete", job, f"--timeout={PATIENCE_S}s")
         run("kubectl", "rollout", "status", "statefulset/db", "deployment/db-admin", f"--timeout={PATIENCE_S}s")
 
-    def verify(self, pods: int) -> None:
+    def verify(self, pods: int, sloppy_flags: str = "") -> None:
         """The pods form the first cluster, which is healthy, uses them all and has all data."""
         wait_until(lambda: len(self.pods()) == pods, f"{pods} pods")
         for pod in self.pods():
@@ -100,7 +100,8 @@ class Scenario:
         assert sum(node["alive"] and not node["drained"] for node in self.nodes()) == pods, self.nodes()
         self.kubelet.newest("db-admin").execute("mktemp", "-p", "/var/tmp")  # as a large export does
         for keyspace in self.keyspaces:
-            exported = map(json.loads, self.kvctl(f"export {keyspace} -o jsonl").splitlines())
+            flags = sloppy_flags if keyspace == "sloppy" else ""
+            exported = map(json.loads, self.kvctl(f"export {keyspace} -o jsonl {flags}").splitlines())
             assert {record["key"]: record["value"] for record in exported} == records_of(keyspace), keyspace
 
     def balance(self) -> None:
@@ -158,7 +159,8 @@ class Scenario:
 
     def shrink_to_three(self) -> None:
         self.upgrade("replicas=3")
-        self.verify(3)
+        assert "kvctl node remove" in error_of(self.kvctl, "export sloppy"), "the stopped nodes may have hints"
+        self.verify(3, sloppy_flags="--quorum 3")
 
     def roll_back_to_five(self) -> None:
         run("helm", "rollback", "db", "5", *WAIT)
