@@ -1,6 +1,5 @@
 #include "server/runtime/audit_files.h"
 
-#include <fcntl.h>
 #include <fmt/format.h>
 #include <spdlog/sinks/rotating_file_sink.h>
 #include <sys/stat.h>
@@ -12,6 +11,7 @@
 #include <system_error>
 #include <utility>
 
+#include "common/directory_sync.h"
 #include "server/runtime/log.h"
 
 namespace quorate {
@@ -28,12 +28,8 @@ bool EndsWithinALine(const std::string& path) {
 
 // A folder that cannot be read or synced at all is no failure of the disk.
 int ErrorOfFolderSync(const std::string& path) {
-  const int folder = open(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-  const int error = folder < 0 || fsync(folder) != 0 ? errno : 0;
-  if (folder >= 0) {
-    close(folder);
-  }
-  return error == EACCES || error == EINVAL || error == EROFS ? 0 : error;
+  const int error = SyncDirectory(path);
+  return error == EACCES || error == EROFS ? 0 : error;
 }
 
 }  // namespace

@@ -10,6 +10,7 @@
 #include <string_view>
 #include <system_error>
 
+#include "common/directory_sync.h"
 #include "fmt/format.h"
 #include "tools/kvctl/backup/file_names.h"
 #include "tools/kvctl/cli/config_file.h"
@@ -40,14 +41,8 @@ absl::Status ForEachEntry(const fs::path& directory, const auto& visit) {
                                           : absl::OkStatus();
 }
 
-// Makes the directory's entries survive a power loss.
-absl::Status SyncDirectory(const fs::path& path) {
-  const int directory = open(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-  // Some network file systems cannot sync a directory, and need not.
-  const int error = directory < 0 || (fsync(directory) != 0 && errno != EINVAL) ? errno : 0;
-  if (directory >= 0) {
-    close(directory);
-  }
+absl::Status SyncEntriesOf(const fs::path& path) {
+  const int error = SyncDirectory(path);
   return error == 0 ? absl::OkStatus() : FileFailed("sync", path, error);
 }
 
@@ -60,7 +55,7 @@ absl::Status MakePrivateDirectory(const fs::path& path) {
   if (mkdir(path.c_str(), S_IRWXU) != 0 && !fs::is_directory(path, ignored)) {
     return FileFailed("create", path, errno);
   }
-  return SyncDirectory(path / "..");
+  return SyncEntriesOf(path / "..");
 }
 
 class DirectoryStore final : public FileStore {
@@ -73,7 +68,7 @@ class DirectoryStore final : public FileStore {
     absl::Status status = MakePrivateDirectory(root_);
     status = status.ok() ? MakePrivateDirectory(file.parent_path()) : status;
     status = status.ok() ? WriteAtomically(bytes, file) : status;
-    return status.ok() ? SyncDirectory(file.parent_path())
+    return status.ok() ? SyncEntriesOf(file.parent_path())
                        : absl::UnavailableError(status.message());
   }
 
@@ -130,7 +125,7 @@ class DirectoryStore final : public FileStore {
     }
     // The folder goes with its last file.
     return rmdir(directory.c_str()) == 0 || errno == ENOENT ? absl::OkStatus()
-                                                            : SyncDirectory(directory);
+                                                            : SyncEntriesOf(directory);
   }
 
   [[nodiscard]] std::string Locate(const std::string& path) const override {
