@@ -91,7 +91,7 @@ void CountFormerAsFree(const ClusterState& state, NodeObservations* observed) {
     for (const kv::v1::PartitionPlacement& placement : keyspace.partitions()) {
       for (const kv::v1::ReplicaRef& replica : placement.replicas()) {
         (*observed)[NodeId(replica.node_id())].disk.free_bytes +=
-            IsKept(keyspace) && !IsDropped(keyspace) ? nodes.BytesOf(replica).value_or(0) : 0;
+            IsKeptForWatches(keyspace) ? nodes.BytesOf(replica).value_or(0) : 0;
       }
     }
   }

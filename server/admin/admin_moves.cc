@@ -127,7 +127,7 @@ absl::StatusOr<std::vector<ReplicaMove>> PlanMovesOfUserData(ClusterState state,
     keyspaces.erase(std::remove_if(keyspaces.begin(), keyspaces.end(), is_left_out),
                     keyspaces.end());
   };
-  leave_out([](const kv::v1::Keyspace& each) { return IsKept(each) && !IsDropped(each); });
+  leave_out(IsKeptForWatches);
   auto moves = PlanMoves(state, observed, node);
   if (moves.ok()) {
     return moves;

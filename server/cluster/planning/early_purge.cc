@@ -9,6 +9,7 @@
 
 #include "fmt/format.h"
 #include "server/cluster/planning/disk_capacities.h"
+#include "server/cluster/state/cluster_state_hidden.h"
 #include "server/cluster/state/keyspace_policy.h"
 
 namespace quorate {
@@ -20,10 +21,6 @@ using kv::v1::Keyspace;
 // the disk. On a full disk, a single key would pass the first test.
 constexpr uint64_t kFreeBytesPerKeptByteMax = 10;
 constexpr uint64_t kDiskBytesPerKeptByteMax = 1000;
-
-bool MayGoEarly(const Keyspace& keyspace) {
-  return IsKept(keyspace) && !RulesOf(keyspace).has_user_data;
-}
 
 // Returns whether the node could take a replica of the partition, given enough space.
 bool IsSpare(NodeId node, const NodeConditions& nodes,
@@ -96,7 +93,7 @@ std::set<NodeId> CrowdedNodes(const ClusterView& view, const NodeConditions& nod
 // Returns whether a keyspace that cannot be purged early needs at least as many nodes.
 bool AnotherNeedsAsManyNodes(const ClusterView& view, const Keyspace& kept) {
   return std::ranges::any_of(view.state().keyspaces(), [&kept](const Keyspace& other) {
-    return !MayGoEarly(other) && other.policy().replicas() >= kept.policy().replicas();
+    return !IsKeptForWatches(other) && other.policy().replicas() >= kept.policy().replicas();
   });
 }
 
@@ -128,7 +125,7 @@ std::string WhyPlacementEndsIt(const ClusterView& view, const NodeConditions& no
 std::optional<EarlyPurge> FirstInTheWay(const ClusterView& view, const NodeObservations& observed) {
   std::vector<const Keyspace*> kept;
   for (const Keyspace& keyspace : view.state().keyspaces()) {
-    if (MayGoEarly(keyspace)) {
+    if (IsKeptForWatches(keyspace)) {
       kept.push_back(&keyspace);
     }
   }

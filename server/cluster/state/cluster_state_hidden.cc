@@ -91,6 +91,8 @@ const Keyspace* HolderOf(const ClusterState& state, std::string_view name) {
   return found == state.keyspaces().end() ? nullptr : &*found;
 }
 
+bool IsKeptForWatches(const Keyspace& keyspace) { return !IsDropped(keyspace) && IsKept(keyspace); }
+
 bool IsKeptForUser(const Keyspace& keyspace) { return IsDropped(keyspace) && IsKept(keyspace); }
 
 std::vector<const Keyspace*> KeptForUsers(const ClusterState& state, std::string_view name) {

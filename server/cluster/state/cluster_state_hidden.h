@@ -24,9 +24,11 @@ inline constexpr int kBackupJobsMax = 16;
 // Returns the keyspace that has the name or reserves it, or null.
 [[nodiscard]] const kv::v1::Keyspace* HolderOf(const internal::v1::ClusterState& state,
                                                std::string_view name);
+// Returns whether these are former partitions that are still kept. They may be erased early.
+[[nodiscard]] bool IsKeptForWatches(const kv::v1::Keyspace& keyspace);
 // Returns whether the keyspace is dropped and still kept, so that only a purge erases it early.
 [[nodiscard]] bool IsKeptForUser(const kv::v1::Keyspace& keyspace);
-// Returns those of them that were dropped under `name`, or all if that is empty.
+// Returns the keyspaces of that kind that were dropped under `name`, or all if that is empty.
 [[nodiscard]] std::vector<const kv::v1::Keyspace*> KeptForUsers(
     const internal::v1::ClusterState& state, std::string_view name = "");
 // Returns a sentence to append to the message of what they are in the way of, or "" for none.
