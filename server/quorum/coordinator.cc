@@ -628,6 +628,20 @@ class WriteOperation : public std::enable_shared_from_this<WriteOperation> {
   bool may_be_stored_ = false;
 };
 
+void ReadSettledPage(const QuorumContext* context, QuorumPartition partition, PageQuery query,
+                     MonotonicTime deadline, Callback<PageAnswer> done) {
+  const bool may_end_early = query.reading_max > Duration::zero();
+  const PageSettling::Times times{
+      .until = may_end_early ? context->clock->Now() + query.reading_max : deadline,
+      .deadline = deadline};
+  PageRead::Run(context, std::move(partition), std::move(query), deadline, std::move(done),
+                [context, times](UnsettledPage page, Callback<PageAnswer> settled) {
+                  std::make_shared<PageSettling>(context, std::move(page), times,
+                                                 std::move(settled))
+                      ->Start();
+                });
+}
+
 }  // namespace
 
 void Coordinator::Read(const QuorumPartition& partition, std::string key, MonotonicTime deadline,
@@ -638,31 +652,18 @@ void Coordinator::Read(const QuorumPartition& partition, std::string key, Monoto
 
 void Coordinator::ReadPage(QuorumPartition partition, PageQuery query, MonotonicTime deadline,
                            Callback<PageAnswer> done) {
-  if (!partition.hint_holders.empty()) {
-    (void)Renew(*context_, &partition);  // stand-ins refuse an older placement
-  }
-  auto read = [context = context_, partition, query, deadline,
-               done = std::move(done)](absl::Status checked) mutable {
-    if (!checked.ok()) {
-      done(std::move(checked));
-      return;
-    }
-    const bool may_end_early = query.reading_max > Duration::zero();
-    const PageSettling::Times times{
-        .until = may_end_early ? context->clock->Now() + query.reading_max : deadline,
-        .deadline = deadline};
-    PageRead::Run(context, std::move(partition), std::move(query), deadline, std::move(done),
-                  [context, times](UnsettledPage page, Callback<PageAnswer> settled) {
-                    std::make_shared<PageSettling>(context, std::move(page), times,
-                                                   std::move(settled))
-                        ->Start();
-                  });
-  };
   if (partition.hint_holders.empty()) {
-    read(absl::OkStatus());
-  } else {
-    CheckNoHints(*context_, partition, std::move(query), deadline, std::move(read));
+    ReadSettledPage(context_, std::move(partition), std::move(query), deadline, std::move(done));
+    return;
   }
+  (void)Renew(*context_, &partition);  // stand-ins refuse an older placement
+  CheckNoHints(*context_, partition, query, deadline,
+               [context = context_, partition, query, deadline,
+                done = std::move(done)](absl::Status checked) mutable {
+                 checked.ok() ? ReadSettledPage(context, std::move(partition), std::move(query),
+                                                deadline, std::move(done))
+                              : done(std::move(checked));
+               });
 }
 
 void Coordinator::Write(QuorumPartition partition, QuorumValue value, MonotonicTime deadline,

@@ -2,6 +2,9 @@
 
 #include <algorithm>
 #include <array>
+#include <map>
+#include <ranges>
+#include <string_view>
 #include <utility>
 
 #include "proto/feature_level.h"
@@ -107,18 +110,21 @@ void CountByRegion(const ClusterView& view, const kv::v1::KeyspacePolicy& policy
 // Owners and drained nodes count too, since they may have been stand-ins before a move. A node
 // whose address a later one has taken does not: it has lost its disk.
 std::vector<NodeId> HintHoldersOf(const ClusterView& view, const kv::v1::KeyspacePolicy& policy) {
-  std::vector<NodeId> nodes;
+  std::map<std::string_view, const kv::v1::Node*> newest_at;
   for (const internal::v1::NodeRecord& record : view.state().nodes()) {
     const kv::v1::Node& node = record.node();
-    const auto succeeds = [&node](const internal::v1::NodeRecord& other) {
-      return other.node().node_id() > node.node_id() && other.node().address() == node.address() &&
-             !other.node().removed();
-    };
-    if (!node.removed() && AllowsRegion(policy, RegionOfZone(node.zone())) &&
-        std::ranges::none_of(view.state().nodes(), succeeds)) {
-      nodes.emplace_back(node.node_id());
+    if (!node.removed()) {
+      const kv::v1::Node*& newest = newest_at.try_emplace(node.address(), &node).first->second;
+      newest = node.node_id() > newest->node_id() ? &node : newest;
     }
   }
+  std::vector<NodeId> nodes;
+  for (const kv::v1::Node* const node : newest_at | std::views::values) {
+    if (AllowsRegion(policy, RegionOfZone(node->zone()))) {
+      nodes.emplace_back(node->node_id());
+    }
+  }
+  std::ranges::sort(nodes);
   return nodes;
 }
 
