@@ -463,6 +463,18 @@ class ThreeNodesTest(Secured):
             self.assertIn("--accept-unreached", result.errors)
         self.assertEqual(self.admin("user", "list").json()["users"], [])
 
+    def test_a_revocation_that_succeeded_outlives_a_recovery_from_any_node(self):
+        self.add_user("shop", ("read", "k"))
+        self.admin("revoke", "shop", "k")
+        for node in self.cluster.nodes:
+            node.kill()
+        survivor = self.cluster.nodes[2]
+        survivor.start(*self.certs.node_flags())
+        survivor.wait_up()
+        recovered = self.admin("cluster", "recover", "--all", "--accept-loss", endpoints=[survivor], output="table")
+        self.assertIn("--accept-unreached", recovered.output + recovered.errors)
+        self.assert_refused("shop", self.kvctl("shop", "get", "k", "a", endpoints=[survivor]))
+
     def test_a_node_that_was_down_is_named_and_stops_if_it_came_back_with_less(self):
         away = self.cluster.nodes[2]
         away.stop()

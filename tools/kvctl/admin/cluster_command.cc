@@ -1,5 +1,6 @@
 #include <algorithm>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -15,6 +16,11 @@
 
 namespace quorate::kvctl {
 namespace {
+
+// Any other revocation is on the disk of every node.
+constexpr std::string_view kRevocationsAtRisk =
+    "A revocation may be among them if its command exited with 6 or had --accept-unreached: "
+    "repeat it, or see kvctl user list.";
 
 struct ClusterRecoverFlags {
   uint64_t node = 0;  // 0: that of the newest state
@@ -66,8 +72,9 @@ void PrintClusterRecovery(Context& context, const ClusterRecoverFlags& flags,
                                {"next_steps", steps}});
   context.Remark(fmt::format(
       "The cluster state {} from node {}, on line {}. Changes of it that this node has not seen "
-      "(keyspaces, moves, nodes) are lost; this step deletes no keys or values.",
-      result.changed && !flags.dry_run ? "was recovered" : state, survivor, result.line));
+      "(keyspaces, moves, nodes) are lost. {} This step deletes no keys or values.",
+      result.changed && !flags.dry_run ? "was recovered" : state, survivor, result.line,
+      kRevocationsAtRisk));
   if (!result.missing_nodes.empty()) {
     context.Remark(fmt::format(
         "Missing: node {}. A missing node rejoins by itself, unless the lost changes moved "
@@ -122,8 +129,8 @@ void ExplainRecovery(Context& context, const NodeStatuses& nodes, const Recovery
   if (recovery.state_from != 0) {
     context.Remark(
         fmt::format("The cluster state {} recovered from node {}. Changes of it that "
-                    "this node has not seen (keyspaces, moves, nodes) are lost.",
-                    dry_run ? "would be" : "was", recovery.state_from));
+                    "this node has not seen (keyspaces, moves, nodes) are lost. {}",
+                    dry_run ? "would be" : "was", recovery.state_from, kRevocationsAtRisk));
   }
   if (!recovery.to_remove.empty()) {
     context.Remark(fmt::format("{} for good, with all that no other node has: node {}.",
