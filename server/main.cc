@@ -361,7 +361,6 @@ absl::Status Process::StartNode() {
   RETURN_IF_ERROR(CloseFilesToOthers(options_));
   NodeOptions node = ToNodeOptions(options_, size_, &*entry_, &audit_);
   node.reclaimer = &reclaimer_;
-  node.erases_files = true;
   node_ = std::make_unique<Node>(runtime_.runtime(), std::move(node));
   return node_->Start();
 }

@@ -92,17 +92,15 @@ void Node::StartReclaiming() {
                                                              .data = parts.data.get(),
                                                              .log = parts.log.get(),
                                                              .space = parts.space.get()});
-  if (options_.erases_files) {
-    parts.eraser = std::make_unique<FileEraser>(
-        FileEraser::Parts{.clock = runtime_.clock,
-                          .loop = options_.reclaimer,
-                          .view = &parts.view,
-                          .data = parts.data.get(),
-                          .log = parts.log.get(),
-                          .space = parts.space.get(),
-                          .metrics = runtime_.metrics.get(),
-                          .log_age_max = options_.replication.log_age_max});
-  }
+  parts.eraser = std::make_unique<FileEraser>(
+      FileEraser::Parts{.clock = runtime_.clock,
+                        .loop = options_.reclaimer,
+                        .view = &parts.view,
+                        .data = parts.data.get(),
+                        .log = parts.log.get(),
+                        .space = parts.space.get(),
+                        .metrics = runtime_.metrics.get(),
+                        .log_age_max = options_.replication.log_age_max});
 }
 
 void Node::Compose() {
@@ -455,7 +453,7 @@ void Node::ComposeMaintenance() {
                                   .view = &parts.view,
                                   .metrics = runtime_.metrics.get(),
                                   .messenger = parts.messenger.get()},
-      options_.replication.request_memory_bytes);
+      options_.replication.request_memory_bytes, options_.replication.request_age_max);
 }
 
 void Node::ComposePolicies() {

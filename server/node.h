@@ -102,11 +102,9 @@ struct NodeOptions {
   bool requires_auth = false;
   // Must outlive the node. If null, no audit log is kept.
   AuditLog* audit = nullptr;
-  // A dedicated loop for the SpaceReclaimer, to be stopped with the runtime's loops. If null, disk
-  // space is reclaimed only as a side effect of further writes.
+  // A dedicated loop for the SpaceReclaimer and the FileEraser, to be stopped with the runtime's
+  // loops. If null, deleted data leaves the files only as a side effect of further writes.
   Executor* reclaimer = nullptr;
-  // Whether that loop also makes purged keyspaces leave the files (FileEraser).
-  bool erases_files = false;
   // The program's version and options, as reported by GetNodeStatus.
   std::string version;
   std::vector<kv::v1::NodeSetting> settings{};

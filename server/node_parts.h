@@ -90,7 +90,7 @@ struct NodeParts {
   std::unique_ptr<PeerRoutes> routes;
   std::unique_ptr<PeerMessenger> messenger;
   PublishedView view;
-  std::unique_ptr<FileEraser> eraser;  // null without NodeOptions::erases_files
+  std::unique_ptr<FileEraser> eraser;  // null without NodeOptions::reclaimer
   ViewListeners view_listeners;
   std::unique_ptr<Guard> guard;
   std::unique_ptr<AdmissionWindow> window;

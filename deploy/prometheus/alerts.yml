@@ -356,7 +356,7 @@ groups:
           summary: "The files of {{ $labels.instance }} have held purged data for over six hours"
           action: >-
             Its log lines file_eraser/waits say why. End a backup or scan that began before the
-            purge, or free disk space.
+            purge, free disk space, or give each partition a leader.
       - alert: QuorateNodeSlow
         expr: quorate_node_slow == 1
         for: 5m

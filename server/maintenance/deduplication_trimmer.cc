@@ -44,6 +44,32 @@ bool HasIdsBefore(const ReplicaStats& replica, uint64_t before_us) {
   return replica.request_rows > 0 && replica.oldest_request_us < before_us;
 }
 
+void AddTrim(const ReplicaStats& replica, MonotonicTime cutoff,
+             std::map<NodeId, internal::v1::TrimRequest>* requests) {
+  // A replica that lags may take the group time for later than the leader does.
+  const uint64_t before_us = std::min(GroupTimeAt(replica, cutoff), replica.newest_request_us + 1);
+  if (!replica.leader_node.IsZero() && HasIdsBefore(replica, before_us)) {
+    internal::v1::TrimRequest::Group& group = *(*requests)[replica.leader_node].add_groups();
+    group.set_group_id(replica.group.value());
+    group.set_before_us(before_us);
+  }
+}
+
+// It waits until an id is half as old again as it may be, so that one log entry evicts many.
+std::map<NodeId, internal::v1::TrimRequest> PlanTrimsByAge(
+    const std::vector<ReplicaStats>& replicas, const ClusterView& view, Duration age_max,
+    MonotonicTime now) {
+  std::map<NodeId, internal::v1::TrimRequest> requests;
+  for (const ReplicaStats& replica : replicas) {
+    const kv::v1::Keyspace* const keyspace = view.group(replica.group.value()).keyspace;
+    if (keyspace != nullptr && keyspace->decides_for_others() &&
+        HasIdsBefore(replica, GroupTimeAt(replica, now - (3 * age_max / 2)))) {
+      AddTrim(replica, now - age_max, &requests);
+    }
+  }
+  return requests;
+}
+
 }  // namespace
 
 std::map<NodeId, internal::v1::TrimRequest> PlanTrims(const std::vector<ReplicaStats>& replicas,
@@ -60,25 +86,18 @@ std::map<NodeId, internal::v1::TrimRequest> PlanTrims(const std::vector<ReplicaS
   const uint64_t extra = std::min<uint64_t>(bytes_max / 8, kExtraTrimBytesMax);
   const MonotonicTime cutoff = CutoffFor(replicas, total - bytes_max + extra, now - kIdsKeptFor);
   for (const ReplicaStats& replica : replicas) {
-    // A replica that lags may take the group time for later than the leader does.
-    const uint64_t before_us =
-        std::min(GroupTimeAt(replica, cutoff), replica.newest_request_us + 1);
-    if (!replica.leader_node.IsZero() && HasIdsBefore(replica, before_us)) {
-      internal::v1::TrimRequest::Group& group = *requests[replica.leader_node].add_groups();
-      group.set_group_id(replica.group.value());
-      group.set_before_us(before_us);
-    }
+    AddTrim(replica, cutoff, &requests);
   }
   return requests;
 }
 
-DeduplicationTrimmer::DeduplicationTrimmer(const Parts& parts, size_t bytes_max)
+DeduplicationTrimmer::DeduplicationTrimmer(const Parts& parts, size_t bytes_max, Duration age_max)
     : parts_(parts),
       bytes_max_(bytes_max),
+      age_max_(age_max),
       trims_(parts_.metrics->GetCounter(
           {.name = "quorate_request_memory_trims_total",
-           .help =
-               "Times that a partition led here forgot request ids to save a node's memory."})) {}
+           .help = "Times that a partition led here logged an entry to forget request ids."})) {}
 
 void DeduplicationTrimmer::Start(Executor* loop) {
   ticker_.Start(loop, parts_.clock, kTrimInterval, [this] { Poll(); });
@@ -89,9 +108,17 @@ void DeduplicationTrimmer::Poll() {
   if (view == nullptr) {
     return;
   }
-  for (auto& [leader, request] :
-       PlanTrims(parts_.host->Stats().replicas, bytes_max_, parts_.clock->Now())) {
-    if (leader == view->self()) {
+  const std::vector<ReplicaStats> replicas = parts_.host->Stats().replicas;
+  const MonotonicTime now = parts_.clock->Now();
+  Ask(PlanTrims(replicas, bytes_max_, now), view->self());
+  if (age_max_ > Duration::zero()) {
+    Ask(PlanTrimsByAge(replicas, *view, age_max_, now), view->self());
+  }
+}
+
+void DeduplicationTrimmer::Ask(std::map<NodeId, internal::v1::TrimRequest> requests, NodeId self) {
+  for (auto& [leader, request] : requests) {
+    if (leader == self) {
       Propose(request);
       continue;
     }

@@ -23,6 +23,9 @@ namespace quorate {
 // is bounded, but their number is not, and only writes evict from them. So without this a node
 // would reach its memory limit, and then refuse writes for good.
 //
+// A keyspace with `decides_for_others` keeps answers with the values of other keyspaces, which must
+// not outlive a purge of those (FileEraser). So its ids also go by age when it gets no writes.
+//
 // The tables are replicated, so only a leader's TrimCommand can shrink one. A node that is over
 // the limit asks the leaders again at each poll.
 //
@@ -37,7 +40,8 @@ class DeduplicationTrimmer : public EnvelopeReceiver {
     PeerMessenger* messenger = nullptr;
   };
 
-  DeduplicationTrimmer(const Parts& parts, size_t bytes_max);
+  // The limits are those of ReplicaHost::Options.
+  DeduplicationTrimmer(const Parts& parts, size_t bytes_max, Duration age_max);
 
   // Polls on `loop` until that stops. Call it on that loop.
   void Start(Executor* loop);
@@ -45,10 +49,12 @@ class DeduplicationTrimmer : public EnvelopeReceiver {
 
  private:
   void Poll();
+  void Ask(std::map<NodeId, internal::v1::TrimRequest> requests, NodeId self);
   void Propose(const internal::v1::TrimRequest& request);
 
   const Parts parts_;
   const size_t bytes_max_;
+  const Duration age_max_;
   Counter& trims_;
   PeriodicTask ticker_;
 };

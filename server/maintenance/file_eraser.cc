@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "common/status_macros.h"
+#include "server/cluster/state/replica_specs.h"
 #include "server/replication/permanent_replica.h"
 #include "server/runtime/log.h"
 #include "server/storage/data_store.h"
@@ -37,13 +38,28 @@ void DropPlacedReplicas(const internal::v1::ClusterState& state, std::set<Replic
   std::erase_if(*replicas, [](ReplicaId each) { return each.IsZero() || IsPermanent(each); });
 }
 
+std::set<uint64_t> DecidingGroupsIn(const ClusterView& view) {
+  std::set<uint64_t> groups;
+  for (const kv::v1::Keyspace& keyspace : view.state().keyspaces()) {
+    for (const kv::v1::PartitionPlacement& partition : keyspace.partitions()) {
+      if (keyspace.decides_for_others()) {
+        groups.insert(partition.group_id());
+      }
+    }
+  }
+  return groups;
+}
+
 }  // namespace
 
 FileEraser::FileEraser(const Parts& parts)
     : parts_(parts),
       owed_seconds_(parts.metrics->GetGauge(
           {.name = "quorate_erasure_owed_seconds",
-           .help = "How long purged data has waited to leave the files here; 0: none waits."})) {
+           .help = "How long purged data has waited to leave the files here; 0: none waits."})),
+      erasures_(parts.metrics->GetCounter(
+          {.name = "quorate_erasures_total",
+           .help = "Times that this node has rewritten its files to erase purged data."})) {
   poller_.StartAt(parts_.loop, parts_.clock->Now() + kPollInterval, [this] { return Poll(); });
 }
 
@@ -80,18 +96,42 @@ absl::StatusOr<std::optional<FileEraser::Debt>> FileEraser::FindDebt() const {
     debt.strays.insert(log.replica);
   }
   DropPlacedReplicas(view->state(), &debt.strays);
+  if (debt.keyspaces == erased_once_) {
+    for (const ReplicaSpec& spec : SpecsOf(view->state(), view->self())) {
+      if (deciding_groups_.contains(spec.group.value())) {
+        debt.deciders.insert(spec.self);
+      }
+    }
+  }
   return debt;
+}
+
+absl::StatusOr<bool> FileEraser::HaveEvictedAnswers(const std::set<ReplicaId>& replicas) {
+  bool have_all = true;
+  for (const ReplicaId replica : replicas) {
+    ASSIGN_OR_RETURN(const auto meta, parts_.data->ReadMeta(parts_.data->Snapshot(), replica));
+    // A replica that is moving here has applied nothing yet.
+    uint64_t& through = answered_through_[replica];
+    through = through == 0 ? meta.applied_index() : through;
+    have_all =
+        have_all && through != 0 && (meta.requests_from() == 0 || meta.requests_from() > through);
+  }
+  return have_all;
 }
 
 absl::Status FileEraser::NoteDebt() {
   ASSIGN_OR_RETURN(std::optional<Debt> debt, FindDebt());
+  ASSIGN_OR_RETURN(const bool have_evicted, HaveEvictedAnswers(debt.value_or(Debt()).deciders));
   const MonotonicTime now = parts_.clock->Now();
   if (!debt || (debt->keyspaces == erased_once_ && now < repeat_at_)) {
     owed_since_.reset();
   } else if (debt != paid_) {
+    owed_since_ = owed_since_.value_or(now);
+    if (!have_evicted) {
+      return absl::UnavailableError("a partition still keeps answers from before the purge");
+    }
     noted_ = std::move(debt);
     mark_ = MarkRemovals(*parts_.data);
-    owed_since_ = owed_since_.value_or(now);
   }
   return absl::OkStatus();
 }
@@ -100,8 +140,10 @@ absl::Status FileEraser::Advance() {
   if (!noted_) {
     return NoteDebt();
   }
-  RETURN_IF_ERROR(
-      EraseRemovedRecords(mark_, kFirstPermanentReplica, parts_.data, *parts_.log, parts_.space));
+  RETURN_IF_ERROR(EraseRemovedRecords(
+      mark_, {.first_replica = kFirstPermanentReplica, .answers_in = noted_->deciders}, parts_.data,
+      *parts_.log, parts_.space));
+  erasures_.Add();
   paid_ = std::exchange(noted_, std::nullopt);
   if (!paid_->strays.empty()) {
     LogInfo("file_eraser/waits", {{"reason", "replicas were still being removed"}});
@@ -111,9 +153,11 @@ absl::Status FileEraser::Advance() {
   paid_.reset();
   owed_since_.reset();
   LogInfo("file_eraser/erased", {{"keyspaces", keyspaces}});
+  answered_through_.clear();
   if (std::exchange(erased_once_, keyspaces) == keyspaces) {
     return parts_.log->PutNodeRecord(kErasedRecordName, std::to_string(keyspaces));
   }
+  deciding_groups_ = DecidingGroupsIn(*parts_.view->Get());
   repeat_at_ = parts_.clock->Now() + (2 * parts_.log_age_max);
   return absl::OkStatus();
 }

@@ -3,6 +3,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <set>
 
@@ -29,7 +30,9 @@ class LogStore;
 // most.
 //
 // The logs of other groups hold such data too, until they are truncated by age: hints, and what
-// transactions have read. So each erasure is repeated after that, and only then recorded.
+// transactions have read. So do the answers that the primaries of such transactions keep for
+// retries, until the DeduplicationTrimmer evicts them. So each erasure is repeated after both, and
+// only then recorded.
 //
 // Owned by the node. It must outlive its loop, which it blocks during an erasure.
 class FileEraser {
@@ -60,6 +63,8 @@ class FileEraser {
     uint64_t keyspaces = 0;  // that the cluster has ever erased
     // Replicas that are stored here but no longer placed. They may be of those keyspaces.
     std::set<ReplicaId> strays{};
+    // For the second erasure: the replicas here whose answers may have held such data.
+    std::set<ReplicaId> deciders{};
 
     friend bool operator==(const Debt&, const Debt&) = default;
   };
@@ -70,15 +75,21 @@ class FileEraser {
   // Notes a debt, or erases what an earlier poll has noted. The pause lets short reads end.
   absl::Status Advance();
   absl::Status NoteDebt();
+  // Returns whether none of these replicas has an answer left that it had when this first saw it.
+  absl::StatusOr<bool> HaveEvictedAnswers(const std::set<ReplicaId>& replicas);
 
   const Parts parts_;
   Gauge& owed_seconds_;
+  Counter& erasures_;
   std::optional<MonotonicTime> owed_since_;
   std::optional<Debt> noted_;
   uint64_t mark_ = 0;         // follows the removals that `noted_` has seen
   std::optional<Debt> paid_;  // by the last erasure; repeating it would gain nothing
   uint64_t erased_once_ = 0;  // Debt::keyspaces of the last erasure without strays
   MonotonicTime repeat_at_{};
+  // The groups that had `decides_for_others` at that erasure. Later ones cannot have read its data.
+  std::set<uint64_t> deciding_groups_;
+  std::map<ReplicaId, uint64_t> answered_through_;  // their replicas' first known applied indexes
   PeriodicTask poller_;
 };
 

@@ -16,6 +16,7 @@
 #include "server/replication/permanent_replica.h"
 #include "server/storage/data_store.h"
 #include "server/storage/disk_space.h"
+#include "server/storage/key_format.h"
 #include "server/storage/log_store.h"
 #include "server/storage/test_folder.h"
 
@@ -61,7 +62,10 @@ class FileEraserTest : public testing::Test {
       keyspace->set_name("k" + std::to_string(id));
       kv::v1::PartitionPlacement* const partition = keyspace->add_partitions();
       partition->set_group_id(id == 1 ? kPurged : kOther);
-      partition->add_replicas()->set_incarnation(partition->group_id());
+      kv::v1::ReplicaRef* const replica = partition->add_replicas();
+      replica->set_incarnation(partition->group_id());
+      replica->set_node_id(1);
+      keyspace->set_decides_for_others(decides_for_others_);
     }
     view_.Set(std::make_shared<const ClusterView>(std::move(state), NodeId(1)));
   }
@@ -130,6 +134,7 @@ class FileEraserTest : public testing::Test {
   void WaitAMinute() { time_.RunFor(std::chrono::seconds(61)); }
   void WaitForTheRepetition() { time_.RunFor(std::chrono::minutes(21)); }
 
+  bool decides_for_others_ = false;
   TestFolder folder_;
   ManualScheduler time_;
   ManualLoop loop_{&time_};
@@ -211,6 +216,57 @@ TEST_F(FileEraserTest, WhatAnotherLogHeldLeavesTheFilesOnceThatIsTruncatedEvenAf
   ASSERT_TRUE(log_->Append({{.group = GroupId(kOther), .drop_to = raft::LogIndex(1)}}).ok());
   ASSERT_EQ(SecretsLeft(), 1);
   WaitForTheRepetition();
+  EXPECT_EQ(SecretsLeft(), 0);
+}
+
+TEST_F(FileEraserTest, AnAnswerThatAnotherKeyspaceKeptLeavesTheFilesHoweverLateItIsEvicted) {
+  internal::v1::RequestRow row;
+  row.set_index(5);
+  row.mutable_result()->add_steps()->set_value("secret-value");
+  internal::v1::ReplicaMeta meta;
+  meta.set_format(1);
+  meta.set_applied_index(5);
+  meta.set_requests_from(5);
+  ApplyBatch remember;
+  const uint64_t record = remember.PutRequestRow(ReplicaId(kOther), row);
+  remember.PutMeta(ReplicaId(kOther), meta);
+  ASSERT_TRUE(data_->Apply(remember).ok());
+  decides_for_others_ = true;
+  Publish(/*is_purged=*/true);
+  WaitAMinute();
+  WaitForTheRepetition();
+  ASSERT_EQ(SecretsLeft(), 1);
+  EXPECT_GT(metrics_.Sum("quorate_erasure_owed_seconds"), 0);
+
+  meta.set_applied_index(6);
+  meta.set_requests_from(0);
+  ApplyBatch evict;
+  evict.DeleteRequestRecord(ReplicaId(kOther), record);
+  evict.PutMeta(ReplicaId(kOther), meta);
+  ASSERT_TRUE(data_->Apply(evict).ok());
+  WaitAMinute();
+  EXPECT_EQ(SecretsLeft(), 0);
+  EXPECT_EQ(log_->GetNodeRecord("erased").value(), "1");
+}
+
+// A snapshot's files have such deletions, and compactions may keep them longer than the records.
+TEST_F(FileEraserTest, AKeyThatOnlyBoundsARangeDeletionLeavesTheFiles) {
+  Put(kPurged - 1, "key", "other-value");
+  Put(kOther, "key", "other-value");
+  rocksdb::DB* const db = data_->rocks();
+  rocksdb::CompactRangeOptions to_last_level;
+  to_last_level.change_level = true;
+  to_last_level.target_level = db->NumberLevels() - 1;
+  ASSERT_TRUE(db->CompactRange(to_last_level, nullptr, nullptr).ok());
+  rocksdb::WriteOptions options;
+  options.disableWAL = true;
+  ASSERT_TRUE(db->DeleteRange(options, db->DefaultColumnFamily(), ReplicaBegin(ReplicaId(kPurged)),
+                              DataKey(ReplicaId(kPurged), "secret-key"))
+                  .ok());
+  ASSERT_TRUE(data_->DestroyReplica(ReplicaId(kPurged)).ok());
+  Publish(/*is_purged=*/true);
+  ASSERT_EQ(SecretsLeft(), 1);
+  WaitAMinute();
   EXPECT_EQ(SecretsLeft(), 0);
 }
 

@@ -86,6 +86,7 @@ absl::StatusOr<TransactionPlan> PlanTransaction(const ClusterView& view,
   ASSIGN_OR_RETURN(auto batch, CheckedAsBatch(request));
   TransactionPlan plan;
   std::map<std::pair<GroupId, std::string_view>, int> written;
+  bool has_data_elsewhere = false;
   for (int i = 0; i < request.operations_size(); ++i) {
     const kv::v1::BatchOperation& operation = request.operations(i);
     const auto keyspace = RequireKeyspace(view, KeyspaceOf(request, operation));
@@ -99,12 +100,16 @@ absl::StatusOr<TransactionPlan> PlanTransaction(const ClusterView& view,
         return ErrorOfOperation(batch, i, InvalidField("key", why));
       }
       plan.writes = part.writes = true;
-      plan.writes_other_keyspace |= (*keyspace)->name() != batch.header().keyspace();
     }
+    // A get leaves its value in the answer that the primary keeps.
+    has_data_elsewhere |=
+        (*keyspace)->name() != batch.header().keyspace() &&
+        (operation.has_get() || PermissionForStep(operation) != Permission::kRead);
     plan.gets.push_back(operation.has_get());
     *part.batch.add_steps() =
         StepOf(std::move(*batch.mutable_operations(i)), i, (*keyspace)->policy());
   }
+  plan.decides_for_others = plan.writes && has_data_elsewhere;
   if (plan.writes && request.header().has_request_id()) {
     plan.request_id = request.header().request_id();
   }

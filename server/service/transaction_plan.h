@@ -27,7 +27,7 @@ struct TransactionPlan {
   std::vector<Part> parts;  // the first is the primary
   std::vector<bool> gets;   // for each operation
   bool writes = false;
-  bool writes_other_keyspace = false;             // than the primary's
+  bool decides_for_others = false;                // the primary's keyspace needs that mark
   std::optional<kv::v1::RequestId> request_id{};  // unset unless it writes
   uint32_t request_digest = 0;                    // of all parts; see request_digest.h
 };

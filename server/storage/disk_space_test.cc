@@ -119,8 +119,8 @@ TEST_F(DiskSpaceTest, WritesLeaveTheRoomOfARunningCompaction) {
 
 TEST_F(DiskSpaceTest, AnErasureWaitsWhileTheDiskIsShortOfSpace) {
   const auto erase = [this] {
-    return EraseRemovedRecords(MarkRemovals(*data_), ReplicaId(UINT64_MAX), data_.get(), *log_,
-                               &space_);
+    return EraseRemovedRecords(MarkRemovals(*data_), {.first_replica = ReplicaId(UINT64_MAX)},
+                               data_.get(), *log_, &space_);
   };
   SetFreeUnits(12);
   EXPECT_TRUE(absl::IsResourceExhausted(erase()));

@@ -3,6 +3,7 @@
 #define SERVER_STORAGE_REMOVED_RECORDS_H_
 
 #include <cstdint>
+#include <set>
 
 #include "absl/status/status.h"
 #include "raft/types.h"
@@ -13,15 +14,20 @@ class DataStore;
 class DiskSpace;
 class LogStore;
 
+// Where replicas that stay may hold data of other keyspaces.
+struct SharedRecords {
+  ReplicaId first_replica;           // in any record of this replica and the later ones
+  std::set<ReplicaId> answers_in{};  // in the deduplication tables of these
+};
+
 // Returns a mark that follows all removals from the data store so far.
 [[nodiscard]] uint64_t MarkRemovals(const DataStore& data);
 
 // Rewrites the data files that hold records of replicas destroyed before `mark`, the data store's
 // MANIFEST, and the whole log store, whose write-ahead and blob files mix all groups. It also
-// compacts the replicas from `first_shared` on, which hold records of many keyspaces. Blocks on the
-// disk. After any error it may be called again. It fails before doing anything while a snapshot
-// from before `mark` is open.
-absl::Status EraseRemovedRecords(uint64_t mark, ReplicaId first_shared, DataStore* data,
+// compacts the shared records, so that the deleted ones go. Blocks on the disk. After any error it
+// may be called again. It fails before doing anything while a snapshot from before `mark` is open.
+absl::Status EraseRemovedRecords(uint64_t mark, const SharedRecords& shared, DataStore* data,
                                  const LogStore& log, DiskSpace* space);
 
 }  // namespace quorate

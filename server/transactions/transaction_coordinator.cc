@@ -208,12 +208,12 @@ Coroutine<> TransactionCoordinator::AwaitKeyspaces(const Call* call) {
       }
     }
     const kv::v1::Keyspace& primary = *view->group(call->primary().value()).keyspace;
-    if (!call->plan.writes_other_keyspace || primary.decides_for_others()) {
+    if (!call->plan.decides_for_others || primary.decides_for_others()) {
       co_return absl::OkStatus();
     }
     if (parts_.clock->Now() + kMarkPause >= until) {
       co_return MakeError(kv::v1::REASON_NO_LEADER, kv::v1::OUTCOME_NOT_DONE,
-                          fmt::format("the first transaction that begins in {} and writes another "
+                          fmt::format("the first transaction that begins in {} and uses another "
                                       "keyspace needs the meta group, which does not answer",
                                       primary.name()));
     }

@@ -12,7 +12,7 @@ DEMANDED = """
     lease_reads read_index_reads lease_refused reads_from_disk prefetches
     crashes crashes_at_disk_step clean_stops restarts partitions pauses link_changes clock_changes
     failed_syncs full_disks full_disks_told messages_lost messages_flipped damage_noticed
-    log_truncated snapshot_sent snapshot_installed snapshot_resumed request_ids_trimmed
+    log_truncated snapshot_sent snapshot_installed snapshot_resumed request_ids_trimmed files_erased
     elections transfers transfer_finished committed_entries
     groups_went_quiet groups_woke quiet_leaders_deposed
     quorum_reads quorum_writes owners_moved

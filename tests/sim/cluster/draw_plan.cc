@@ -66,6 +66,7 @@ Knobs DrawKnobs(uint64_t seed, SeededRandom random) {
   }
   knobs.relay = Chance(random, 0.8) ? 1 : 0;
   knobs.chunk_bytes = Chance(random, 0.25) ? 4096 : 0;
+  knobs.reclaims = Chance(random, 0.5) ? 1 : 0;
   return knobs;
 }
 
@@ -204,15 +205,16 @@ absl::StatusOr<RunPlan> DrawPlan(const PlanOptions& options) {
     return set;
   }
   const uint64_t calm = plan.knobs.seconds > 2 * kCalmSeconds ? kCalmSeconds : 0;
-  FaultMixOptions mix{.nodes = static_cast<uint32_t>(plan.knobs.nodes),
-                      .partitions = static_cast<uint32_t>(plan.knobs.partitions),
-                      .length = seconds(plan.knobs.seconds - calm),
-                      .lease = plan.knobs.lease != 0,
-                      .judges_time = std::ranges::any_of(kinds, &WorkloadKind::judges_time),
-                      .moves = plan.knobs.nodes > 3,
-                      .buffered = plan.knobs.buffered != 0,
-                      .regions = plan.knobs.regions != 0,
-                      .kinds = options.fault_kinds};
+  FaultMixOptions mix{
+      .nodes = static_cast<uint32_t>(plan.knobs.nodes),
+      .partitions = static_cast<uint32_t>(plan.knobs.partitions),
+      .length = seconds(plan.knobs.seconds - calm),
+      .lease = plan.knobs.lease != 0 || std::ranges::any_of(kinds, &WorkloadKind::holds_locks),
+      .judges_time = std::ranges::any_of(kinds, &WorkloadKind::judges_time),
+      .moves = plan.knobs.nodes > 3,
+      .buffered = plan.knobs.buffered != 0,
+      .regions = plan.knobs.regions != 0,
+      .kinds = options.fault_kinds};
   if (mix.kinds.empty() && options.workloads.size() == 1) {
     mix.kinds = FindWorkload(options.workloads.front())->faults;
   }

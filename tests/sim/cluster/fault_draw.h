@@ -20,7 +20,7 @@ struct FaultMixOptions {
   Duration length = std::chrono::seconds(60);
   // Boot clocks may differ by this much, which is what leases assume.
   double clock_drift_max = 0.01;
-  // Reads go by leases. Without, boot clocks may run as they like.
+  // Reads go by leases, or clients hold locks. Otherwise boot clocks may run as they like.
   bool lease = true;
   // A workload judges ttls or staleness. Then only one wall clock is wrong, and none is frozen.
   bool judges_time = false;

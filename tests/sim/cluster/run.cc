@@ -412,6 +412,7 @@ class Runner {
   void CountWork() {
     std::map<std::string, uint64_t>& counts = report_.counts;
     counts["request_ids_trimmed"] = cluster_.Sum("quorate_request_memory_trims_total");
+    counts["files_erased"] = cluster_.Sum("quorate_erasures_total");
     for (const auto& [name, workload] : workloads_) {
       if (workload == nullptr) {
         continue;

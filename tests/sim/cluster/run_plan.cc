@@ -48,6 +48,7 @@ constexpr std::array kKnobNames = {
     KnobName{"regions", &Knobs::regions, 0, 1},
     KnobName{"request_rows_max", &Knobs::request_rows_max, 0, 1'000'000},
     KnobName{"chunk_bytes", &Knobs::chunk_bytes, 0, uint64_t{1} << 20},
+    KnobName{"reclaims", &Knobs::reclaims, 0, 1},
     KnobName{"older_release", &Knobs::older_release, 0, 1},
     KnobName{"advice", &Knobs::advice, 0, 1},
     KnobName{"machines_lost", &Knobs::machines_lost, 0, 8},

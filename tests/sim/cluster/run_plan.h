@@ -90,6 +90,8 @@ struct Knobs {
   uint64_t request_rows_max = 0;
   // Writes over 80 bytes are logged in chunks of this size; 0: as nodes do by default.
   uint64_t chunk_bytes = 0;
+  // The nodes compact what was deleted, and erase purged keyspaces from their files.
+  uint64_t reclaims = 0;
   // The nodes stand for an older release, until the fault `upgrade`.
   uint64_t older_release = 0;
   // After the last reads an operator follows the advice of `health` and `tasks` (disaster.h).

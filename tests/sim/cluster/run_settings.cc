@@ -14,6 +14,7 @@ void SetNodeOptions(const Knobs& knobs, SimCluster* cluster) {
   cluster->SetFounders(
       static_cast<uint32_t>(knobs.nodes - std::min(knobs.late_nodes, knobs.nodes - 1)));
   cluster->SetRepair(knobs.repair != 0);
+  cluster->SetReclaims(knobs.reclaims != 0);
   cluster->SetUnrouted(knobs.unrouted != 0);
   if (knobs.log_keep_bytes > 0) {
     replication.log_keep_bytes = knobs.log_keep_bytes;

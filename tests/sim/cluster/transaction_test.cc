@@ -394,6 +394,20 @@ TEST_F(TransactionTest, PurgingALostPrimaryReleasesItsLocks) {
   EXPECT_EQ(purge().response.keyspace_ids_size(), 0);
 }
 
+// A purge of "c" waits for this.
+TEST_F(TransactionTest, AnIdleKeyspaceForgetsAnswersThatHoldTheValuesOfAnother) {
+  const auto answers_in = [this](const std::string& keyspace) {
+    const auto replicas = cluster_.node(LeaderOf(keyspace))->replica_host()->Stats().replicas;
+    return std::ranges::find(replicas, GroupOf(keyspace), &ReplicaStats::group)->request_rows;
+  };
+  ASSERT_TRUE(Transact({Add("b"), Get("c")}).ok());
+  scheduler_.RunFor(std::chrono::minutes(10));
+  EXPECT_GT(answers_in("b"), 0U);
+  scheduler_.RunFor(std::chrono::minutes(5) + (2 * kSecond));
+  EXPECT_EQ(answers_in("b"), 0U);
+  EXPECT_GT(answers_in("c"), 0U) << "it has only answers of its own, and may stay quiet";
+}
+
 class TransactionOverloadTest : public ::testing::Test, protected WholeNodes {
  protected:
   TransactionOverloadTest() : WholeNodes(/*seed=*/77, /*nodes=*/3) {

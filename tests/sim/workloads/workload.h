@@ -180,6 +180,7 @@ struct WorkloadKind {
   // Runs before the first fault. May be null.
   absl::Status (*prepare)(const WorkloadContext& context, kvctl::ClusterLink& link) = nullptr;
   bool judges_time = false;  // as in FaultMixOptions
+  bool holds_locks = false;  // so clocks drift only within the bound, even without leases
 };
 
 template <class Kind, auto... kArguments>
