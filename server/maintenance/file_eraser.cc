@@ -7,10 +7,12 @@
 #include <vector>
 
 #include "common/status_macros.h"
-#include "server/cluster/state/replica_specs.h"
+#include "server/cluster/state/keyspace_policy.h"
+#include "server/cluster/state/state_lookup.h"
 #include "server/replication/permanent_replica.h"
 #include "server/runtime/log.h"
 #include "server/storage/data_store.h"
+#include "server/storage/disk_space.h"
 #include "server/storage/log_store.h"
 #include "server/storage/removed_records.h"
 
@@ -36,18 +38,6 @@ void DropPlacedReplicas(const internal::v1::ClusterState& state, std::set<Replic
     }
   }
   std::erase_if(*replicas, [](ReplicaId each) { return each.IsZero() || IsPermanent(each); });
-}
-
-std::set<uint64_t> DecidingGroupsIn(const ClusterView& view) {
-  std::set<uint64_t> groups;
-  for (const kv::v1::Keyspace& keyspace : view.state().keyspaces()) {
-    for (const kv::v1::PartitionPlacement& partition : keyspace.partitions()) {
-      if (keyspace.decides_for_others()) {
-        groups.insert(partition.group_id());
-      }
-    }
-  }
-  return groups;
 }
 
 }  // namespace
@@ -77,7 +67,7 @@ PeriodicTask::NextRun FileEraser::Poll() {
   return now + std::max<Duration>(kPollInterval, kRestPerErasure * (now - begun));
 }
 
-absl::StatusOr<std::optional<FileEraser::Debt>> FileEraser::FindDebt() const {
+absl::StatusOr<std::optional<FileEraser::Debt>> FileEraser::FindDebt() {
   const auto view = parts_.view->Get();
   if (view == nullptr) {
     return std::nullopt;
@@ -97,38 +87,55 @@ absl::StatusOr<std::optional<FileEraser::Debt>> FileEraser::FindDebt() const {
   }
   DropPlacedReplicas(view->state(), &debt.strays);
   if (debt.keyspaces == erased_once_) {
-    for (const ReplicaSpec& spec : SpecsOf(view->state(), view->self())) {
-      if (deciding_groups_.contains(spec.group.value())) {
-        debt.deciders.insert(spec.self);
-      }
-    }
+    RETURN_IF_ERROR(LookAtOthers(*view, &debt));
   }
   return debt;
 }
 
-absl::StatusOr<bool> FileEraser::HaveEvictedAnswers(const std::set<ReplicaId>& replicas) {
-  bool have_all = true;
-  for (const ReplicaId replica : replicas) {
-    ASSIGN_OR_RETURN(const auto meta, parts_.data->ReadMeta(parts_.data->Snapshot(), replica));
-    // A replica that is moving here has applied nothing yet.
-    uint64_t& through = answered_through_[replica];
-    through = through == 0 ? meta.applied_index() : through;
-    have_all =
-        have_all && through != 0 && (meta.requests_from() == 0 || meta.requests_from() > through);
+absl::Status FileEraser::LookAtOther(const kv::v1::Keyspace& keyspace, GroupId group,
+                                     ReplicaId replica, Debt* debt) {
+  ASSIGN_OR_RETURN(const auto meta, parts_.data->ReadMeta(parts_.data->Snapshot(), replica));
+  const uint64_t through = seen_through_.try_emplace(replica, meta.applied_index()).first->second;
+  debt->is_held_by_others |= HasEntriesThrough(*parts_.log, group, raft::LogIndex(through));
+  if (keyspace.decides_for_others()) {
+    debt->deciders.insert(replica);
+    debt->is_held_by_others |= meta.requests_from() != 0 && meta.requests_from() <= through;
   }
-  return have_all;
+  return absl::OkStatus();
+}
+
+absl::Status FileEraser::LookAtOthers(const ClusterView& view, Debt* debt) {
+  for (const kv::v1::Keyspace& keyspace : view.state().keyspaces()) {
+    for (const kv::v1::PartitionPlacement& partition : keyspace.partitions()) {
+      if (IsQuorum(keyspace) || partition.group_id() >= next_group_) {
+        continue;
+      }
+      const kv::v1::ReplicaRef* own = ReplicaOn(view.self(), partition.replicas());
+      own = own != nullptr ? own : ReplicaOn(view.self(), partition.read_replicas());
+      if (own != nullptr) {
+        RETURN_IF_ERROR(LookAtOther(keyspace, GroupId(partition.group_id()),
+                                    ReplicaId(own->incarnation()), debt));
+      } else if (ReplicaOn(view.self(), partition.coming()) != nullptr) {
+        debt->is_held_by_others = true;  // it is not known yet what the move brings
+      }
+    }
+  }
+  return absl::OkStatus();
 }
 
 absl::Status FileEraser::NoteDebt() {
   ASSIGN_OR_RETURN(std::optional<Debt> debt, FindDebt());
-  ASSIGN_OR_RETURN(const bool have_evicted, HaveEvictedAnswers(debt.value_or(Debt()).deciders));
   const MonotonicTime now = parts_.clock->Now();
   if (!debt || (debt->keyspaces == erased_once_ && now < repeat_at_)) {
     owed_since_.reset();
   } else if (debt != paid_) {
     owed_since_ = owed_since_.value_or(now);
-    if (!have_evicted) {
-      return absl::UnavailableError("a partition still keeps answers from before the purge");
+    if (debt->is_held_by_others) {
+      // A log is truncated only as far as the data is flushed, and an idle store never flushes.
+      const bool has_room = parts_.space->state().level == DiskLevel::kHasRoom;
+      RETURN_IF_ERROR(has_room ? parts_.data->Flush() : absl::OkStatus());
+      return absl::UnavailableError(
+          "another partition still has log entries or answers from before the purge");
     }
     noted_ = std::move(debt);
     mark_ = MarkRemovals(*parts_.data);
@@ -153,11 +160,11 @@ absl::Status FileEraser::Advance() {
   paid_.reset();
   owed_since_.reset();
   LogInfo("file_eraser/erased", {{"keyspaces", keyspaces}});
-  answered_through_.clear();
+  seen_through_.clear();
   if (std::exchange(erased_once_, keyspaces) == keyspaces) {
     return parts_.log->PutNodeRecord(kErasedRecordName, std::to_string(keyspaces));
   }
-  deciding_groups_ = DecidingGroupsIn(*parts_.view->Get());
+  next_group_ = parts_.view->Get()->state().next_group_id();
   repeat_at_ = parts_.clock->Now() + (2 * parts_.log_age_max);
   return absl::OkStatus();
 }

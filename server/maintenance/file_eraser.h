@@ -65,18 +65,22 @@ class FileEraser {
     std::set<ReplicaId> strays{};
     // For the second erasure: the replicas here whose answers may have held such data.
     std::set<ReplicaId> deciders{};
+    bool is_held_by_others = false;  // so the second erasure must wait
 
     friend bool operator==(const Debt&, const Debt&) = default;
   };
 
   PeriodicTask::NextRun Poll();
   // Returns nothing if no erasure is owed.
-  [[nodiscard]] absl::StatusOr<std::optional<Debt>> FindDebt() const;
+  [[nodiscard]] absl::StatusOr<std::optional<Debt>> FindDebt();
   // Notes a debt, or erases what an earlier poll has noted. The pause lets short reads end.
   absl::Status Advance();
   absl::Status NoteDebt();
-  // Returns whether none of these replicas has an answer left that it had when this first saw it.
-  absl::StatusOr<bool> HaveEvictedAnswers(const std::set<ReplicaId>& replicas);
+  // Notes whether a replica of a keyspace that stays still has a log entry or an answer that it had
+  // when this first saw it.
+  absl::Status LookAtOther(const kv::v1::Keyspace& keyspace, GroupId group, ReplicaId replica,
+                           Debt* debt);
+  absl::Status LookAtOthers(const ClusterView& view, Debt* debt);
 
   const Parts parts_;
   Gauge& owed_seconds_;
@@ -87,9 +91,8 @@ class FileEraser {
   std::optional<Debt> paid_;  // by the last erasure; repeating it would gain nothing
   uint64_t erased_once_ = 0;  // Debt::keyspaces of the last erasure without strays
   MonotonicTime repeat_at_{};
-  // The groups that had `decides_for_others` at that erasure. Later ones cannot have read its data.
-  std::set<uint64_t> deciding_groups_;
-  std::map<ReplicaId, uint64_t> answered_through_;  // their replicas' first known applied indexes
+  uint64_t next_group_ = 0;  // at that erasure; later groups cannot have read its data
+  std::map<ReplicaId, uint64_t> seen_through_;  // the first applied indexes seen since then
   PeriodicTask poller_;
 };
 

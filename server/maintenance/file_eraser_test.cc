@@ -56,6 +56,7 @@ class FileEraserTest : public testing::Test {
   void Publish(bool is_purged) {
     internal::v1::ClusterState state;
     state.set_next_keyspace_id(3);
+    state.set_next_group_id(kOther + 1);
     for (uint64_t id = is_purged ? 2 : 1; id <= 2; ++id) {
       kv::v1::Keyspace* const keyspace = state.add_keyspaces();
       keyspace->set_keyspace_id(id);

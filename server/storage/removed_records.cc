@@ -141,6 +141,12 @@ absl::Status RewriteLogStore(rocksdb::DB* db, DiskSpace* space) {
 
 }  // namespace
 
+bool HasEntriesThrough(const LogStore& log, GroupId group, raft::LogIndex last) {
+  RangeIterator entries(log.rocks(), LogEntryKey(group, last.Next()), rocksdb::ReadOptions());
+  entries.Seek(LogEntryKey(group, raft::LogIndex()));
+  return entries->Valid() || !entries->status().ok();
+}
+
 uint64_t MarkRemovals(const DataStore& data) { return data.rocks()->GetLatestSequenceNumber(); }
 
 absl::Status EraseRemovedRecords(uint64_t mark, const SharedRecords& shared, DataStore* data,

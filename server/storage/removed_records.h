@@ -14,6 +14,9 @@ class DataStore;
 class DiskSpace;
 class LogStore;
 
+// Returns whether the group's stored log may have an entry up to that index.
+[[nodiscard]] bool HasEntriesThrough(const LogStore& log, GroupId group, raft::LogIndex last);
+
 // Where replicas that stay may hold data of other keyspaces.
 struct SharedRecords {
   ReplicaId first_replica;           // in any record of this replica and the later ones

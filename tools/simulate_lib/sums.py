@@ -43,7 +43,7 @@ DEMANDED = """
     expiry_touch_if_value expiry_delete_if_value expiry_check_if_value expiry_current_values
     served_beside_dead_node served_beside_failed_store served_beside_cut_link request_ids_ahead
     command_alter command_switch command_repartition command_cancel command_drop command_undrop command_purge
-    command_erase command_backup command_backup-all command_restore command_clone command_list command_sweep
+    command_backup command_backup-all command_restore command_clone command_list command_sweep
     payments_repeated cache_evictions cache_waits
     redis_scripts redis_aborted redis_tryagain redis_unknown
     collections_unknown collections_restored collections_pages queues_woken queues_messages queues_repartitioned

@@ -408,6 +408,43 @@ TEST_F(TransactionTest, AnIdleKeyspaceForgetsAnswersThatHoldTheValuesOfAnother) 
   EXPECT_GT(answers_in("c"), 0U) << "it has only answers of its own, and may stay quiet";
 }
 
+TEST_F(TransactionTest, APurgedValueLeavesTheNodeToWhichItsReaderMoves) {
+  std::string secret(64, ' ');  // random, so that compression leaves it as it is
+  std::ranges::generate(secret, [random = SeededRandom(1)]() mutable {
+    return static_cast<char>(UniformBelow(random, 256));
+  });
+  const uint32_t target = LeaderOf("c");
+  const auto is_on_target = [&, &disk = cluster_.machine(target).disk()] {
+    return std::ranges::any_of(disk.Paths(), [&](const std::string& path) {
+      return disk.Contents(path).value_or("").contains(secret);
+    });
+  };
+  cluster_.replication().log_keep_bytes = 1 << 20;
+  cluster_.SetReclaims(true);
+  for (const uint32_t machine : {LeaderOf("a"), target}) {
+    cluster_.Crash(machine, CrashKind::kProcess);
+    ASSERT_TRUE(cluster_.Start(machine).ok());
+  }
+  ASSERT_TRUE(Write("b", "k", secret).ok());
+  ASSERT_TRUE(Transact({Add("a"), Get("b")}).ok());
+  Drop("b");
+  kv::v1::PurgeKeyspaceRequest purge;
+  purge.set_name("b");
+  ASSERT_TRUE(Await<client::AdminResult<kv::v1::PurgeKeyspaceRequest>>([&](auto done) {
+                CallMetaLeader(&client_, purge, kTimeout, done);
+              }).ok());
+  scheduler_.RunFor(std::chrono::minutes(2));
+  const client::PartitionMove move{
+      .keyspace = "a", .from_node = IdOf(LeaderOf("a")), .to_node = IdOf(target)};
+  ASSERT_TRUE(Await<client::MovePartitionResult>([&](auto done) {
+                client_.core().MovePartition(move, /*cancel=*/false, {}, done);
+              }).ok());
+  scheduler_.RunFor(std::chrono::minutes(1));
+  ASSERT_TRUE(is_on_target());
+  scheduler_.RunFor(std::chrono::minutes(19));
+  EXPECT_FALSE(is_on_target());
+}
+
 class TransactionOverloadTest : public ::testing::Test, protected WholeNodes {
  protected:
   TransactionOverloadTest() : WholeNodes(/*seed=*/77, /*nodes=*/3) {
