@@ -86,9 +86,9 @@ absl::StatusOr<std::optional<FileEraser::Debt>> FileEraser::FindDebt() {
     debt.strays.insert(log.replica);
   }
   DropPlacedReplicas(view->state(), &debt.strays);
-  if (debt.keyspaces == erased_once_) {
-    RETURN_IF_ERROR(LookAtOthers(*view, &debt));
-  }
+  RETURN_IF_ERROR(LookAtOthers(*view, &debt));
+  // A new purge does not wait. It puts the repetition off, and so does what it can of that too.
+  debt.is_held_by_others &= debt.keyspaces == erased_once_;
   return debt;
 }
 
@@ -162,6 +162,7 @@ absl::Status FileEraser::Advance() {
   LogInfo("file_eraser/erased", {{"keyspaces", keyspaces}});
   seen_through_.clear();
   if (std::exchange(erased_once_, keyspaces) == keyspaces) {
+    next_group_ = 0;
     return parts_.log->PutNodeRecord(kErasedRecordName, std::to_string(keyspaces));
   }
   next_group_ = parts_.view->Get()->state().next_group_id();

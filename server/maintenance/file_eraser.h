@@ -63,7 +63,7 @@ class FileEraser {
     uint64_t keyspaces = 0;  // that the cluster has ever erased
     // Replicas that are stored here but no longer placed. They may be of those keyspaces.
     std::set<ReplicaId> strays{};
-    // For the second erasure: the replicas here whose answers may have held such data.
+    // After a first erasure: the replicas here whose answers may have held such data.
     std::set<ReplicaId> deciders{};
     bool is_held_by_others = false;  // so the second erasure must wait
 
@@ -91,7 +91,9 @@ class FileEraser {
   std::optional<Debt> paid_;  // by the last erasure; repeating it would gain nothing
   uint64_t erased_once_ = 0;  // Debt::keyspaces of the last erasure without strays
   MonotonicTime repeat_at_{};
-  uint64_t next_group_ = 0;  // at that erasure; later groups cannot have read its data
+  // The next group id at that erasure, since later groups cannot have read its data. It is 0 once
+  // the erasure has been repeated.
+  uint64_t next_group_ = 0;
   std::map<ReplicaId, uint64_t> seen_through_;  // the first applied indexes seen since then
   PeriodicTask poller_;
 };

@@ -53,9 +53,9 @@ class FileEraserTest : public testing::Test {
                                       .metrics = &metrics_,
                                       .log_age_max = std::chrono::minutes(10)});
   }
-  void Publish(bool is_purged) {
+  void Publish(bool is_purged, uint64_t later_purges = 0) {
     internal::v1::ClusterState state;
-    state.set_next_keyspace_id(3);
+    state.set_next_keyspace_id(3 + later_purges);
     state.set_next_group_id(kOther + 1);
     for (uint64_t id = is_purged ? 2 : 1; id <= 2; ++id) {
       kv::v1::Keyspace* const keyspace = state.add_keyspaces();
@@ -100,6 +100,28 @@ class FileEraserTest : public testing::Test {
     ASSERT_TRUE(log_->rocks()->Flush({}).ok());
     Append(kPurged, 3, "secret-recent");
     Append(kOther, 2, "other-recent");
+  }
+  void RememberAnswer() {
+    decides_for_others_ = true;
+    internal::v1::RequestRow row;
+    row.set_index(5);
+    row.mutable_result()->add_steps()->set_value("secret-value");
+    ApplyBatch batch;
+    batch.PutRequestRow(ReplicaId(kOther), row);
+    Apply(&batch, /*index=*/5, /*requests_from=*/5);
+  }
+  void EvictAnswer() {
+    ApplyBatch batch;
+    batch.DeleteRequestRecord(ReplicaId(kOther), 5);
+    Apply(&batch, /*index=*/6, /*requests_from=*/0);
+  }
+  void Apply(ApplyBatch* batch, uint64_t index, uint64_t requests_from) {
+    internal::v1::ReplicaMeta meta;
+    meta.set_format(1);
+    meta.set_applied_index(index);
+    meta.set_requests_from(requests_from);
+    batch->PutMeta(ReplicaId(kOther), meta);
+    ASSERT_TRUE(data_->Apply(*batch).ok());
   }
   void Remove() {
     ASSERT_TRUE(log_->DestroyGroup(GroupId(kPurged)).ok());
@@ -221,33 +243,27 @@ TEST_F(FileEraserTest, WhatAnotherLogHeldLeavesTheFilesOnceThatIsTruncatedEvenAf
 }
 
 TEST_F(FileEraserTest, AnAnswerThatAnotherKeyspaceKeptLeavesTheFilesHoweverLateItIsEvicted) {
-  internal::v1::RequestRow row;
-  row.set_index(5);
-  row.mutable_result()->add_steps()->set_value("secret-value");
-  internal::v1::ReplicaMeta meta;
-  meta.set_format(1);
-  meta.set_applied_index(5);
-  meta.set_requests_from(5);
-  ApplyBatch remember;
-  const uint64_t record = remember.PutRequestRow(ReplicaId(kOther), row);
-  remember.PutMeta(ReplicaId(kOther), meta);
-  ASSERT_TRUE(data_->Apply(remember).ok());
-  decides_for_others_ = true;
+  RememberAnswer();
   Publish(/*is_purged=*/true);
   WaitAMinute();
   WaitForTheRepetition();
   ASSERT_EQ(SecretsLeft(), 1);
   EXPECT_GT(metrics_.Sum("quorate_erasure_owed_seconds"), 0);
-
-  meta.set_applied_index(6);
-  meta.set_requests_from(0);
-  ApplyBatch evict;
-  evict.DeleteRequestRecord(ReplicaId(kOther), record);
-  evict.PutMeta(ReplicaId(kOther), meta);
-  ASSERT_TRUE(data_->Apply(evict).ok());
+  EvictAnswer();
   WaitAMinute();
   EXPECT_EQ(SecretsLeft(), 0);
   EXPECT_EQ(log_->GetNodeRecord("erased").value(), "1");
+}
+
+TEST_F(FileEraserTest, AnEvictedAnswerLeavesTheFilesThoughLaterPurgesPutTheRepetitionOff) {
+  RememberAnswer();
+  Publish(/*is_purged=*/true);
+  WaitAMinute();
+  EvictAnswer();
+  ASSERT_EQ(SecretsLeft(), 1);
+  Publish(/*is_purged=*/true, /*later_purges=*/1);
+  WaitAMinute();
+  EXPECT_EQ(SecretsLeft(), 0);
 }
 
 // A snapshot's files have such deletions, and compactions may keep them longer than the records.
